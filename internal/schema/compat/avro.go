@@ -2,6 +2,8 @@ package compat
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
 
 	library "github.com/twmb/avro"
 
@@ -9,36 +11,54 @@ import (
 	"klogfs/internal/schema/avro"
 )
 
-func validateAvro(s *schema.Schema) error {
-	_, err := parseAvro(s)
-	return err
-}
-
-func checkAvro(reader, writer *schema.Schema) ([]string, error) {
-	r, err := parseAvro(reader)
+func checkAvro(found *findings, reader, writer *schema.Schema) error {
+	r, w, err := parseBoth(reader, withoutDefaults(writer), parseAvro) // so a new version can correct a bad default
 	if err != nil {
-		return nil, fmt.Errorf("the reader's schema: %w", err)
+		return err
 	}
-	w, err := parseAvro(writer)
-	if err != nil {
-		return nil, fmt.Errorf("the writer's schema: %w", err)
+	if isTooComplex(r, w) {
+		return errTooComplex
 	}
-	var problems []string
 	if problem := library.CheckCompatibility(w, r); problem != nil {
-		problems = append(problems, problem.Error())
+		found.add("%s", strings.TrimPrefix(problem.Error(), "avro: "))
 	}
-	return problems, nil
+	return nil
 }
 
 func parseAvro(s *schema.Schema) (*library.Schema, error) {
-	if _, err := avro.Compile(s); err != nil { // it checks the limits, and the library doesn't
+	if _, err := avro.Compile(s); err != nil { // it checks the limits, and that each text is JSON
 		return nil, err
 	}
 	var cache library.SchemaCache
-	for _, r := range s.References {
-		if _, err := cache.Parse(r.Text, library.WithLaxNames(nil)); err != nil {
-			return nil, fmt.Errorf("reference %.60q: %w", r.Name, err)
-		}
+	anyName := library.WithLaxNames(nil) // Java accepts more names than the specification
+	if _, err := cache.Parse(joinReferences(s.References), anyName); err != nil {
+		return nil, err
 	}
-	return cache.Parse(s.Text, library.WithLaxNames(nil))
+	return cache.Parse(s.Text, anyName)
+}
+
+// joinReferences returns one record that defines all types. The library would parse a type again for each text that uses it.
+func joinReferences(references []schema.Reference) string {
+	var fields []string
+	seen := map[string]bool{}
+	for i, r := range references {
+		if !seen[r.Text] {
+			fields = append(fields, fmt.Sprintf(`{"name":"reference%d","type":%s}`, i+1, r.Text))
+		}
+		seen[r.Text] = true
+	}
+	return `{"type":"record","name":"klogfs references","fields":[` + strings.Join(fields, ",") + "]}"
+}
+
+var defaultKey = regexp.MustCompile(`"default"(\s*:)`)
+
+// withoutDefaults renames the attribute, so that the library ignores it.
+func withoutDefaults(s *schema.Schema) *schema.Schema {
+	const other = `"ignored"$1`
+	changed := &schema.Schema{Type: s.Type, Text: defaultKey.ReplaceAllString(s.Text, other)}
+	for _, r := range s.References {
+		r.Text = defaultKey.ReplaceAllString(r.Text, other)
+		changed.References = append(changed.References, r)
+	}
+	return changed
 }

@@ -1,43 +1,87 @@
 // Package compat judges whether one schema can read what another has written, as Confluent's registry does.
 //
 // Avro follows the rules of its specification. Protobuf is judged by field numbers and types, and JSON Schema only by added and
-// removed properties. A change that the package doesn't understand is an error, and never counts as compatible.
+// removed properties. Any other change of a JSON Schema is an error, and so is a comparison that would take too long.
 package compat
 
 import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/protobuf"
 )
 
 // ErrCannotJudge is returned when two schemas differ in a way that klogfs has no rule for. The error says how.
 var ErrCannotJudge = errors.New("klogfs can't judge the compatibility")
 
+var errTooComplex = errors.New("the schemas are too complex")
+
+// Limits of a result. A schema can have many long names.
+const maxProblems, maxText = 20, 400
+
 // Validate checks that a schema parses with its references. The error says where it doesn't.
-func Validate(s *schema.Schema) error {
-	if s.Type == schema.Avro {
-		return validateAvro(s)
+func Validate(s *schema.Schema) (err error) {
+	if strings.TrimSpace(s.Text) == "" {
+		return errors.New("the schema is empty")
 	}
-	return nil
+	switch s.Type {
+	case schema.Avro:
+		_, err = parseAvro(withoutDefaults(s)) // registries accept a default of the wrong type
+	case schema.Protobuf:
+		_, err = protobuf.Link(s)
+	case schema.JSON:
+		_, err = parseJSON(s)
+	default:
+		err = fmt.Errorf("the type %.60q is not AVRO, PROTOBUF or JSON", s.Type)
+	}
+	return err
 }
 
 // Check returns the reasons why reader can't read what writer has written, and none if it can. It may leave out some reasons.
 // Each error matches ErrCannotJudge.
 func Check(reader, writer *schema.Schema) (problems []string, err error) {
-	if reader.Type != writer.Type {
-		return []string{fmt.Sprintf("the reader's schema has the type %s, and the writer's has %s", reader.Type, writer.Type)}, nil
+	var found findings
+	switch {
+	case reader.Type != writer.Type:
+		found.add("the reader's schema has the type %s, and the writer's has %s", reader.Type, writer.Type)
+	case reader.Text == writer.Text && slices.Equal(reader.References, writer.References):
+	case reader.Type == schema.Avro:
+		err = checkAvro(&found, reader, writer)
+	case reader.Type == schema.Protobuf:
+		err = checkProtobuf(&found, reader, writer)
+	case reader.Type == schema.JSON:
+		err = checkJSON(&found, reader, writer)
+	default:
+		err = Validate(reader)
 	}
-	if reader.Text == writer.Text && slices.Equal(reader.References, writer.References) {
-		return nil, nil
+	if err != nil && len(found) == 0 { // one problem decides, whatever else has changed
+		return nil, fmt.Errorf("%w: %s", ErrCannotJudge, oneLine(err.Error()))
 	}
-	if reader.Type != schema.Avro {
-		return nil, fmt.Errorf("%w: the type is %s", ErrCannotJudge, reader.Type)
+	return found, nil
+}
+
+// findings has the first problems of a comparison.
+type findings []string
+
+func (f *findings) add(format string, args ...any) {
+	if len(*f) < maxProblems {
+		*f = append(*f, oneLine(fmt.Sprintf(format, args...)))
 	}
-	problems, err = checkAvro(reader, writer)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrCannotJudge, err)
+}
+
+func oneLine(text string) string { return usertext.Escape(usertext.Clip(text, maxText)) }
+
+// parseBoth parses the reader's schema and the writer's.
+func parseBoth[T any](reader, writer *schema.Schema, parse func(*schema.Schema) (T, error)) (r, w T, err error) {
+	if r, err = parse(reader); err != nil {
+		return r, w, fmt.Errorf("the reader's schema: %w", err)
 	}
-	return problems, nil
+	if w, err = parse(writer); err != nil {
+		return r, w, fmt.Errorf("the writer's schema: %w", err)
+	}
+	return r, w, nil
 }

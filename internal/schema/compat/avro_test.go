@@ -1,0 +1,60 @@
+package compat
+
+import (
+	"strings"
+	"testing"
+
+	"klogfs/internal/schema"
+	"klogfs/internal/test/fixture"
+)
+
+func record(fields ...string) string { return namedRecord("R", fields...) }
+
+func namedRecord(name string, fields ...string) string {
+	return `{"type":"record","name":"` + name + `","fields":[` + strings.Join(fields, ",") + "]}"
+}
+
+func field(name, kind string) string { return `{"name":"` + name + `","type":` + kind + "}" }
+
+// Avro is judged by the specification's rules for resolving schemas.
+func TestAvro(t *testing.T) {
+	a := field("a", `"int"`)
+	next := field("next", `["null","R"]`)
+	uses := record(field("b", `"x.B"`), field("c", `"C"`))
+	others := "@x.B " + namedRecord("x.B", field("a", `"x.A"`)) + "@C " + namedRecord("C", field("a", `"x.A"`))
+	testChanges(t, schema.Avro, []change{
+		{"documentation", record(a), record(field("a", `"int","doc":"the \"default\": none"`)), ok, ok},
+		{"field with a default", record(a), record(a, field("b", `"int","default":1`)), ok, ok},
+		{"field without a default", record(a), record(a, field("b", `"int"`)), "no: at b", ok},
+		{"field named default", record(field("default", `"int"`)), record(field("default", `"long"`)), ok, no},
+		{"promotion", `"int"`, `"long"`, ok, no},
+		{"union", `"string"`, `["null","string"]`, ok, no},
+		{"alias", record(a), record(field("b", `"int","aliases":["a"]`)), ok, no},
+		{"record's name", record(a), namedRecord("S", a), no, no},
+		{"symbol", `{"type":"enum","name":"E","symbols":["A"]}`, `{"type":"enum","name":"E","symbols":["A","B"]}`, ok, `no: "B"`},
+		{"recursion", record(a, next), record(next), ok, no},
+		{"hyphen in a namespace", namedRecord("my-db.R", a), namedRecord("my-db.R"), ok, no},
+		{"bad default", record(field("a", `"int","default":null`)), record(a), ok, "unknown: default"},
+		{"reference", uses + "@x.A " + namedRecord("x.A", a) + others, uses + "@x.A " + namedRecord("x.A") + others, ok, "no: b.a.a"},
+		{"reference under two names", `"R"@R ` + record(a) + "@S " + record(a), record(a), ok, ok},
+	})
+}
+
+// Large schemas are judged, but not those that would take the library gigabytes.
+func TestAvroLimits(t *testing.T) {
+	ring := func(n int) string { // each record matches each of the other ring
+		return repeat(n, `{"type":"record","name":"n<i>.R","fields":[{"name":"next","type":`, "") + `["null","n0.R"]` + strings.Repeat("}]}", n)
+	}
+	wide := record(repeat(fixture.Size(100, 800), field("f<i>", namedRecord("R<i>", repeat(15, field("some_name_<i>", `"int"`), ","))), ","))
+	chain := `"R300"@R0 ` + namedRecord("R0") + repeat(300, "@R<i+1> "+namedRecord("R<i+1>", field("a", `"R<i>"`)), "")
+	long := record(field(strings.Repeat("a", 1<<17), namedRecord("S", repeat(5000, field("f<i>", `"int"`), ","))))
+	for _, c := range []struct{ reader, writer, want string }{
+		{ring(5), ring(7), no},
+		{ring(150), ring(149), "unknown: too complex"},
+		{long, " " + long, "unknown: too complex"},
+		{wide, " " + wide, ok},
+		{chain, " " + chain, ok},
+	} {
+		expect(t, parse(schema.Avro, c.reader), parse(schema.Avro, c.writer), c.want)
+	}
+}
