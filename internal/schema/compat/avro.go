@@ -1,9 +1,10 @@
 package compat
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
-	"regexp"
-	"strings"
+	"slices"
 
 	library "github.com/twmb/avro"
 
@@ -11,54 +12,89 @@ import (
 	"klogfs/internal/schema/avro"
 )
 
+// defaultType stands in for each default. The library takes exponential time to check defaults, and registries don't check them.
+const defaultType = "klogfs.Default"
+
 func checkAvro(found *findings, reader, writer *schema.Schema) error {
-	r, w, err := parseBoth(reader, withoutDefaults(writer), parseAvro) // so a new version can correct a bad default
+	r, w, err := parseBoth(reader, writer, func(s *schema.Schema) (*library.Schema, error) { return parseAvro(s, s == reader) })
 	if err != nil {
 		return err
 	}
 	if isTooComplex(r, w) {
 		return errTooComplex
 	}
-	if problem := library.CheckCompatibility(w, r); problem != nil {
-		found.add("%s", strings.TrimPrefix(problem.Error(), "avro: "))
+	err = library.CheckCompatibility(w, r)
+	problem, ok := errors.AsType[*library.CompatibilityError](err)
+	switch {
+	case !ok:
+		return err
+	case problem.WriterType == "":
+		found.add("%s: the writer lacks this field, and the reader has no default", problem.Path)
+	case problem.ReaderType == "union": // it may be a union only because of defaultType
+		found.add("%s: the reader's type can't read the writer's %s", problem.Path, problem.WriterType)
+	default:
+		found.add("%s: %s (the reader has %s, and the writer %s)", problem.Path, problem.Detail, problem.ReaderType, problem.WriterType)
 	}
 	return nil
 }
 
-func parseAvro(s *schema.Schema) (*library.Schema, error) {
-	if _, err := avro.Compile(s); err != nil { // it checks the limits, and that each text is JSON
+// parseAvro returns a record that has the schema as its field "#". The other fields define the references, and match none
+// of the other side. The library's SchemaCache would copy each type for all types around it.
+func parseAvro(s *schema.Schema, isReader bool) (*library.Schema, error) {
+	if _, err := avro.Compile(s); err != nil { // it checks the limits
 		return nil, err
 	}
-	var cache library.SchemaCache
-	anyName := library.WithLaxNames(nil) // Java accepts more names than the specification
-	if _, err := cache.Parse(joinReferences(s.References), anyName); err != nil {
-		return nil, err
-	}
-	return cache.Parse(s.Text, anyName)
-}
-
-// joinReferences returns one record that defines all types. The library would parse a type again for each text that uses it.
-func joinReferences(references []schema.Reference) string {
-	var fields []string
-	seen := map[string]bool{}
-	for i, r := range references {
-		if !seen[r.Text] {
-			fields = append(fields, fmt.Sprintf(`{"name":"reference%d","type":%s}`, i+1, r.Text))
-		}
-		seen[r.Text] = true
-	}
-	return `{"type":"record","name":"klogfs references","fields":[` + strings.Join(fields, ",") + "]}"
-}
-
-var defaultKey = regexp.MustCompile(`"default"(\s*:)`)
-
-// withoutDefaults renames the attribute, so that the library ignores it.
-func withoutDefaults(s *schema.Schema) *schema.Schema {
-	const other = `"ignored"$1`
-	changed := &schema.Schema{Type: s.Type, Text: defaultKey.ReplaceAllString(s.Text, other)}
+	texts := []string{`{"type":"array","items":{"type":"fixed","size":0,"name":"` + defaultType + `"}}`}
 	for _, r := range s.References {
-		r.Text = defaultKey.ReplaceAllString(r.Text, other)
-		changed.References = append(changed.References, r)
+		if !slices.Contains(texts, r.Text) {
+			texts = append(texts, r.Text)
+		}
 	}
-	return changed
+	var fields []any
+	for i, text := range append(texts, s.Text) {
+		field := object{"name": "#"}
+		if i < len(texts) {
+			field = object{"name": fmt.Sprintf("reference %d (reader: %t)", i, isReader), "default": nil}
+		}
+		var kind any
+		if err := json.Unmarshal([]byte(text), &kind); err != nil {
+			return nil, err
+		}
+		field["type"] = kind
+		fields = append(fields, field)
+	}
+	whole := object{"type": "record", "name": "whole schema", "fields": fields}
+	simplifyFields(whole, isReader)
+	text, err := json.Marshal(whole)
+	if err != nil {
+		return nil, err
+	}
+	return library.Parse(string(text), library.WithLaxNames(nil)) // Java accepts more names than the specification
+}
+
+// simplifyFields removes all defaults of fields in a type. A reader's field gets the branch defaultType instead.
+func simplifyFields(kind any, isReader bool) {
+	for _, branch := range asList(kind) {
+		simplifyFields(branch, isReader)
+	}
+	for _, attribute := range []string{"type", "items", "values"} {
+		if inner := asObject(kind)[attribute]; inner != nil {
+			simplifyFields(inner, isReader)
+		}
+	}
+	fields := asList(asObject(kind)["fields"])
+	for i, v := range fields {
+		field := asObject(v)
+		simplifyFields(field["type"], isReader)
+		simple := object{"name": field["name"], "type": field["type"], "aliases": append([]any{}, asList(field["aliases"])...)}
+		if isReader && has(field, "default") {
+			branches, isUnion := field["type"].([]any)
+			if !isUnion {
+				branches = []any{field["type"]}
+			}
+			simple["type"] = append([]any{defaultType}, branches...)
+			simple["default"] = ""
+		}
+		fields[i] = simple
+	}
 }

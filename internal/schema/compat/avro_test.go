@@ -25,7 +25,7 @@ func TestAvro(t *testing.T) {
 	testChanges(t, schema.Avro, []change{
 		{"documentation", record(a), record(field("a", `"int","doc":"the \"default\": none"`)), ok, ok},
 		{"field with a default", record(a), record(a, field("b", `"int","default":1`)), ok, ok},
-		{"field without a default", record(a), record(a, field("b", `"int"`)), "no: at b", ok},
+		{"field without a default", record(a), record(a, field("b", `"int"`)), "no: #.b: the writer lacks", ok},
 		{"field named default", record(field("default", `"int"`)), record(field("default", `"long"`)), ok, no},
 		{"promotion", `"int"`, `"long"`, ok, no},
 		{"union", `"string"`, `["null","string"]`, ok, no},
@@ -34,7 +34,10 @@ func TestAvro(t *testing.T) {
 		{"symbol", `{"type":"enum","name":"E","symbols":["A"]}`, `{"type":"enum","name":"E","symbols":["A","B"]}`, ok, `no: "B"`},
 		{"recursion", record(a, next), record(next), ok, no},
 		{"hyphen in a namespace", namedRecord("my-db.R", a), namedRecord("my-db.R"), ok, no},
-		{"bad default", record(field("a", `"int","default":null`)), record(a), ok, "unknown: default"},
+		{"bad default", record(field("a", `"int","default":null`)), record(a), ok, ok},
+		{"type with a default", record(field("a", `"int","default":1`)), record(field("a", `"long","default":1`)), ok, "no: can't read the writer's long"},
+		{"union with a default", record(), record(field("a", `["null","int"],"default":null`)), ok, ok},
+		{"default within an array", `{"type":"array","items":` + record() + "}", `{"type":"array","items":` + record(field("a", `"int","default":1`)) + "}", ok, ok},
 		{"reference", uses + "@x.A " + namedRecord("x.A", a) + others, uses + "@x.A " + namedRecord("x.A") + others, ok, "no: b.a.a"},
 		{"reference under two names", `"R"@R ` + record(a) + "@S " + record(a), record(a), ok, ok},
 	})
@@ -47,12 +50,15 @@ func TestAvroLimits(t *testing.T) {
 	}
 	wide := record(repeat(fixture.Size(100, 800), field("f<i>", namedRecord("R<i>", repeat(15, field("some_name_<i>", `"int"`), ","))), ","))
 	chain := `"R300"@R0 ` + namedRecord("R0") + repeat(300, "@R<i+1> "+namedRecord("R<i+1>", field("a", `"R<i>"`)), "")
+	twice := field("a", `"R<i>","default":{}`) + "," + field("b", `"R<i>","default":{}`)
+	defaults := `"R60"@R0 ` + namedRecord("R0") + repeat(60, "@R<i+1> "+namedRecord("R<i+1>", twice), "")
 	long := record(field(strings.Repeat("a", 1<<17), namedRecord("S", repeat(5000, field("f<i>", `"int"`), ","))))
 	for _, c := range []struct{ reader, writer, want string }{
 		{ring(5), ring(7), no},
 		{ring(150), ring(149), "unknown: too complex"},
 		{long, " " + long, "unknown: too complex"},
 		{wide, " " + wide, ok},
+		{defaults, " " + defaults, ok},
 		{chain, " " + chain, ok},
 	} {
 		expect(t, parse(schema.Avro, c.reader), parse(schema.Avro, c.writer), c.want)

@@ -30,7 +30,7 @@ func Validate(s *schema.Schema) (err error) {
 	}
 	switch s.Type {
 	case schema.Avro:
-		_, err = parseAvro(withoutDefaults(s)) // registries accept a default of the wrong type
+		_, err = parseAvro(s, false)
 	case schema.Protobuf:
 		_, err = protobuf.Link(s)
 	case schema.JSON:
@@ -84,4 +84,22 @@ func parseBoth[T any](reader, writer *schema.Schema, parse func(*schema.Schema) 
 		return r, w, fmt.Errorf("the writer's schema: %w", err)
 	}
 	return r, w, nil
+}
+
+// An object is what package json makes of one.
+type object = map[string]any
+
+func asObject(v any) object {
+	o, _ := v.(object)
+	return o
+}
+
+func has(o object, name string) bool {
+	_, ok := o[name]
+	return ok
+}
+
+func asList(v any) []any {
+	list, _ := v.([]any)
+	return list
 }

@@ -102,6 +102,8 @@ func TestValidate(t *testing.T) {
 		{schema.JSON, `{}@a.json {`, "a.json is not JSON"},
 		{schema.JSON, `{"properties":{"a":{"type":"text"}}}`, "/properties/a/type"},
 		{schema.JSON, `{"$ref":"a.json"}`, "not among the references"},
+		{schema.JSON, `{"pattern":"("}`, "/pattern"},
+		{schema.JSON, `{"$schema":"http://a/m"}@m {}`, "is not draft 4"},
 		{schema.JSON, `{"maximum":1e999999}`, "too long paths or numbers"},
 		{schema.JSON, `{"allOf":[` + repeat(20_000, "{}", ",") + "]}", "too many subschemas"},
 		{schema.JSON, strings.Repeat(`{"not":`, 5000) + "{}" + strings.Repeat("}", 5000), "too long paths"},

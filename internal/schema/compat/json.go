@@ -11,8 +11,6 @@ import (
 	"klogfs/internal/schema"
 )
 
-type object = map[string]any
-
 // annotations don't restrict values.
 var annotations = []string{"title", "description", "$comment", "examples", "default", "deprecated", "readOnly", "writeOnly"}
 
@@ -141,14 +139,4 @@ func names(r, w object) []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(r)), maps.Keys(w))
 	slices.Sort(all)
 	return slices.Compact(all)
-}
-
-func asObject(v any) object {
-	o, _ := v.(object)
-	return o
-}
-
-func has(o object, name string) bool {
-	_, ok := o[name]
-	return ok
 }

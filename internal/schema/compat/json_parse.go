@@ -21,6 +21,9 @@ const subschemaCost, maxJSONCost = 1000, 10 << 20
 // hugeNumber matches the numbers for which the library would compute thousands of digits.
 var hugeNumber = regexp.MustCompile(`[eE][-+]?\d{4}|\d{400}`)
 
+// knownDraft keeps a reference from being the metaschema, which could take exponential time.
+var knownDraft = regexp.MustCompile(`^https?://json-schema\.org/(draft-0[467]/|draft/(2019-09|2020-12)/)?schema#?$`)
+
 // parseJSON returns the references by their names, and the schema itself under the empty name.
 func parseJSON(s *schema.Schema) (object, error) {
 	documents, total := object{}, 0
@@ -32,14 +35,16 @@ func parseJSON(s *schema.Schema) (object, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%.60s is not JSON: %w", cmp.Or(r.Name, "the schema"), err)
 		}
+		if draft, ok := asObject(v)["$schema"].(string); ok && !knownDraft.MatchString(draft) {
+			return nil, fmt.Errorf("the $schema %.100q is not draft 4, 6, 7, 2019-09 or 2020-12", draft)
+		}
 		documents[r.Name] = v
 		total += cost(v, 0)
 	}
 	if total > maxJSONCost {
 		return nil, errors.New("the schema has too many subschemas, or too long paths or numbers")
 	}
-	_, err := jsonschema.CompileEncoder(s)
-	return documents, err
+	return documents, jsonschema.CheckSchema(s)
 }
 
 // cost returns the cost of a value whose path has some bytes.

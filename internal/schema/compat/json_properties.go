@@ -53,8 +53,7 @@ func (j *jsonJudge) compareRequired(path string, r, w object) {
 
 func required(o object) object {
 	set := object{}
-	list, _ := o["required"].([]any)
-	for _, name := range list {
+	for _, name := range asList(o["required"]) {
 		set[fmt.Sprint(name)] = true
 	}
 	return set

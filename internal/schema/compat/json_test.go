@@ -98,6 +98,7 @@ func TestJSONOtherChanges(t *testing.T) {
 	}
 	testChanges(t, schema.JSON, append(changes,
 		change{"own name", `{"$id":"http://example.com/1"}`, `{"$id":"http://example.com/2"}`, ok, ok},
+		change{"patterns", `{"pattern":"(?=a)(a)\\1"}`, `{"pattern":"[[:alpha:]]"}`, unknown, unknown},
 		change{"new reference", closed(""), closed(`"p":{"$ref":"r"}`) + "@r {}", ok, no},
 		change{"renamed reference", `{"$ref":"a/r"}@a/r {}`, `{"$ref":"a/r"}@r false`, unknown, unknown},
 	))
