@@ -71,6 +71,9 @@ func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.L
 	if err != nil {
 		return err
 	}
+	if err := checkRegistrySource(e.opts.Registry, stored); err != nil {
+		return errors.Join(err, stored.Close())
+	}
 	e.opts.Log = log
 	server, collect := serve.New(stored, e.opts), store.Can.Metrics
 	store.Endpoint, store.Can.Metrics = server, func(to metric.To) { collect(to); server.Collect(to) }

@@ -24,6 +24,8 @@ type listenAddress struct {
 	advertised serve.Advertised
 	// schemasTopic is set if the address is that of --registry-listen.
 	schemasTopic string
+	// isWritable is set if the registry takes the requests that write.
+	isWritable bool
 }
 
 // listenAddresses pairs each --listen with its --advertise. The registry comes last.
@@ -46,6 +48,9 @@ func listenAddresses(c *cli.Context) ([]listenAddress, error) {
 		addresses = append(addresses, address)
 	}
 	if !c.IsSet("registry-listen") {
+		if c.Bool("registry-write") {
+			return nil, usage("--registry-write needs --registry-listen PORT")
+		}
 		return addresses, nil
 	}
 	registry, err := registryAddress(c, addresses[0])
@@ -109,7 +114,7 @@ func openPorts(addresses []listenAddress, opts *serve.Options) error {
 			closePorts(opts)
 			return err
 		case a.schemasTopic != "":
-			opts.Registry = &serve.Registry{Listener: l, Topic: a.schemasTopic}
+			opts.Registry = &serve.Registry{Listener: l, Topic: a.schemasTopic, Writable: a.isWritable}
 		default:
 			opts.Listeners = append(opts.Listeners, l)
 		}

@@ -24,6 +24,7 @@ func listenFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "advertise", Usage: "tell clients to connect to `HOST:PORT`; one for each --listen"},
 		&cli.StringFlag{Name: "registry-listen", Usage: "answer as a schema registry on `[HOST:]PORT`"},
+		boolFlag("registry-write", "let clients register and delete schemas"),
 		&cli.StringFlag{Name: "users", Usage: "require a login; `FILE` has lines NAME=PASSWORD"},
 		&cli.StringFlag{Name: "tls-cert", Usage: "use TLS with the PEM certificates in `FILE`"},
 		&cli.StringFlag{Name: "tls-key", Usage: "read the private key from `FILE`, not from --tls-cert"},

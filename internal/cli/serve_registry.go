@@ -7,6 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/serve"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -16,6 +18,7 @@ func registryAddress(c *cli.Context, first listenAddress) (a listenAddress, err 
 	if err := logstore.ValidateTopic(a.schemasTopic); err != nil {
 		return a, usage("--schemas-topic: %v", err)
 	}
+	a.isWritable = c.Bool("registry-write") || c.Bool("temporary") && !c.IsSet("registry-write")
 	given := strings.TrimSpace(c.String("registry-listen"))
 	if !strings.Contains(given, ":") {
 		given = ":" + given
@@ -34,4 +37,12 @@ func registryAddress(c *cli.Context, first listenAddress) (a listenAddress, err 
 		a.advertised.Host = first.advertised.Host
 	}
 	return a, checkReach(c, "--registry-listen "+a.local.String(), a.local)
+}
+
+// checkRegistrySource returns an error if the registry would write to a source that is only read.
+func checkRegistrySource(registry *serve.Registry, stored source.Stored) error {
+	if registry != nil && registry.Writable && stored.Writer() == nil {
+		return usage("--registry-write needs a store without --read-only: klogfs only reads a broker's directory or a backup")
+	}
+	return nil
 }

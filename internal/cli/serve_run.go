@@ -132,6 +132,9 @@ func (s *serving) listenAndServe(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+	if err := checkRegistrySource(opts.Registry, stored); err != nil {
+		return errors.Join(err, stored.Close())
+	}
 	if err := createWanted(stored, s.topics); err != nil {
 		return errors.Join(err, stored.Close())
 	}

@@ -11,6 +11,8 @@ import (
 type Registry struct {
 	Listener
 	Topic string
+	// Writable lets clients register and delete schemas. It needs a source with a Writer.
+	Writable bool
 }
 
 // RegistryURL returns where clients find the registry, or "" without one.
@@ -26,7 +28,7 @@ func (o *Options) RegistryURL() string {
 
 // serveRegistry answers the registry's clients until the context ends.
 func (s *Server) serveRegistry(ctx context.Context) {
-	opts := registry.Options{Topic: s.Registry.Topic, TLS: s.TLS, Users: s.Users, Log: s.Log}
+	opts := registry.Options{Topic: s.Registry.Topic, Writable: s.Registry.Writable, TLS: s.TLS, Users: s.Users, Log: s.Log}
 	if err := registry.New(s.source, opts).Serve(ctx, s.Registry.TCPListener); err != nil {
 		s.Log.Error("the registry has stopped", slog.Any("cause", err))
 	}

@@ -17,8 +17,16 @@ import (
 // how many batches it has appended: all or, with an error, those that were written to segments
 // before the error.
 func (p *Log) AppendBatches(data []byte, batches []segment.Batch, now int64) (int, error) {
+	return p.AppendBatchesAt(-1, data, batches, now)
+}
+
+// AppendBatchesAt is like AppendBatches, but returns ErrEndMoved unless the log ends at an offset. −1 stands for any offset.
+func (p *Log) AppendBatchesAt(offset int64, data []byte, batches []segment.Batch, now int64) (int, error) {
 	var done int
 	err := p.appending(func() (err error) {
+		if offset != -1 && offset != p.EndOffset() {
+			return ErrEndMoved
+		}
 		done, err = p.appendLocked(data, batches, now, func() {})
 		return err
 	})

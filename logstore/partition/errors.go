@@ -13,6 +13,8 @@ var (
 	ErrRecovering = errors.New("partition is being recovered")
 	// ErrLost is returned for offsets that were durable but are now missing at the end of the log.
 	ErrLost = errors.New("records were lost at the end of the log")
+	// ErrEndMoved is returned if records must begin at an offset at which the log doesn't end.
+	ErrEndMoved = errors.New("the log has another end offset")
 )
 
 // Errors of deleting records.

@@ -34,6 +34,12 @@ func Produce(ctx context.Context, to Target, r format.ProducerRecord) error {
 // of the disk. If the disk fails and the records need several segments, some of them may have been
 // stored.
 func (p *Producer) Append(records ...format.ProducerRecord) (int64, error) {
+	return p.AppendAt(-1, records...)
+}
+
+// AppendAt is like Append, for records that depend on all earlier ones. It stores nothing and returns
+// partition.ErrEndMoved unless the log ends at an offset. −1 stands for any offset.
+func (p *Producer) AppendAt(offset int64, records ...format.ProducerRecord) (int64, error) {
 	e := newEncoder(p.Env.Config.Load(), p.Shared.Now())
 	defer e.release()
 	for i := range records {
@@ -47,7 +53,7 @@ func (p *Producer) Append(records ...format.ProducerRecord) (int64, error) {
 	if len(e.batches) == 0 {
 		return p.EndOffset(), nil
 	}
-	if _, err := p.AppendBatches(e.data, e.batches, e.now); err != nil {
+	if _, err := p.AppendBatchesAt(offset, e.data, e.batches, e.now); err != nil {
 		return 0, err
 	}
 	h, err := batch.ParseHeader(e.data)

@@ -40,7 +40,10 @@ type Catalog struct {
 	definitions map[contextID]*definition
 	texts       map[string]string
 	live        liveVersions
-	configs     map[schema.Version]json.RawMessage
+	removed     map[schema.Version]bool // by a tombstone
+	settings    map[setting]json.RawMessage
+	retired     map[int32]schema.ID // the GUID of each retired ID
+	highestID   int32
 	sequence    int64 // the highest one of all keys
 	free        int   // bytes
 }
@@ -76,21 +79,20 @@ func New() *Catalog {
 	return &Catalog{
 		byID: map[schema.ID][]int{}, byVersion: map[schema.Version][]int{}, names: map[name][]naming{},
 		definitions: map[contextID]*definition{}, texts: map[string]string{},
-		live: liveVersions{}, configs: map[schema.Version]json.RawMessage{}, sequence: -1, free: maxMemory,
+		live: liveVersions{}, removed: map[schema.Version]bool{}, settings: map[setting]json.RawMessage{},
+		retired: map[int32]schema.ID{}, sequence: -1, free: maxMemory,
 	}
 }
 
-// Add adds the next record of the topic, and copies what it keeps. It ignores records that aren't about a schema or
-// the name of a subject. It returns an error if it skips a schema because the record is malformed or the catalog is full.
+// Add adds the next record of the topic, and copies what it keeps. It ignores records that aren't about a schema, a
+// setting or the name of a subject. It returns an error if it skips a schema because the record is malformed or the catalog is full.
 func (c *Catalog) Add(key, value []byte) error {
 	k, ok, err := parseKey(key)
 	if !ok {
-		return cmp.Or(err, c.deleteSubject(key, value), c.addName(key, value))
+		return cmp.Or(err, c.deleteSubject(key, value), c.addName(key, value), c.addMode(key, value), c.addRetired(key, value))
 	}
 	if len(value) == 0 {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.live.remove(k.version())
+		c.remove(k.version())
 		return nil
 	}
 	r, err := parseRecord(k, value)
@@ -101,6 +103,16 @@ func (c *Catalog) Add(key, value []byte) error {
 		return fmt.Errorf("version %d of subject %.100q: %w", k.Version, k.Subject, err)
 	}
 	return nil
+}
+
+// remove applies a tombstone.
+func (c *Catalog) remove(v schema.Version) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.live.remove(v)
+	if len(c.byVersion[v]) > 0 {
+		c.removed[v] = true
+	}
 }
 
 func (c *Catalog) add(r *record) error {
@@ -119,6 +131,8 @@ func (c *Catalog) add(r *record) error {
 			return err
 		}
 	}
+	c.highestID = max(c.highestID, r.ID)
+	delete(c.removed, r.version)
 	if r.Deleted {
 		c.live.remove(r.version)
 	} else {

@@ -23,8 +23,8 @@ type Registration struct {
 	Text       string
 	References []Reference
 	Contract
-	// Deleted is set for a version that was deleted, softly or permanently.
-	Deleted bool
+	// Deleted is set for a version that was deleted, softly or permanently. Removed is set only for the latter.
+	Deleted, Removed bool
 
 	definition *definition
 }
@@ -72,7 +72,8 @@ func (c *Catalog) registration(position int) Registration {
 		r.References = append(r.References, Reference{Name: link.Name, Subject: subject, Version: int32(to.Number)})
 	}
 	_, isLive := slices.BinarySearch(c.live[latestOf(e.version)], e.version.Number)
-	r.Deleted = !isLive || position != c.lastOf(e.version)
+	r.Removed = c.removed[e.version] || position != c.lastOf(e.version)
+	r.Deleted = !isLive || r.Removed
 	return r
 }
 
@@ -156,32 +157,4 @@ func (c *Catalog) Associations(o schema.Owner) (all []schema.Association) {
 		all = append(all, schema.Association{Cluster: b.cluster, Subject: b.subject})
 	}
 	return all
-}
-
-// Config returns the configuration of a subject as JSON, or nil. Without a subject's name, it is that of the context.
-func (c *Catalog) Config(subject schema.Version) json.RawMessage {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.configs[latestOf(subject)]
-}
-
-// setConfig replaces the configuration of a subject, or removes it if the value is empty.
-func (c *Catalog) setConfig(subject schema.Version, value []byte) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	size := func(config []byte) int {
-		if len(config) == 0 {
-			return 0
-		}
-		return linkSize + len(subject.Context) + len(subject.Subject) + len(config)
-	}
-	if err := c.reserve(size(value) - size(c.configs[subject])); err != nil {
-		return err
-	}
-	if len(value) == 0 {
-		delete(c.configs, subject)
-	} else {
-		c.configs[subject] = bytes.Clone(value)
-	}
-	return nil
 }

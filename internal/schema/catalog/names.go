@@ -64,7 +64,7 @@ func (c *Catalog) addName(key, value []byte) error {
 		return fmt.Errorf("invalid %s record: %w", k.Type, err)
 	case k.Type == "CONFIG":
 		subject := schema.NewVersion("", k.Subject, schema.Latest)
-		return cmp.Or(c.setAlias(subject, v.Alias), c.setConfig(subject, value))
+		return cmp.Or(c.setAlias(subject, v.Alias), c.set(setting{Config, subject}, value))
 	case cmp.Or(k.ResourceType, "topic") != "topic":
 		return nil
 	}

@@ -45,8 +45,8 @@ func (r *request) lookUp() (any, error) {
 	return r.describe(v)
 }
 
-// register answers only for a schema that the subject has. Serializers register theirs at each start.
-func (r *request) register() (any, error) {
+// registerKnown answers only for a schema that the subject has. Serializers register theirs at each start.
+func (r *request) registerKnown() (any, error) {
 	r.query.Del("deleted")
 	v, err := r.find()
 	if err != nil && asRefusal(err).status() == http.StatusNotFound {

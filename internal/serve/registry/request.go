@@ -17,6 +17,8 @@ type request struct {
 	query url.Values
 	body  []byte
 	contents
+	// writer is nil if the registry only reads.
+	writer *writer
 	// isFinal is set if records that couldn't be read don't change a successful answer: an ID keeps its schema.
 	isFinal bool
 }
@@ -32,10 +34,20 @@ const (
 	codeNoSubject      = 40401
 	codeNoVersion      = 40402
 	codeNoSchema       = 40403
+	codeSubjectDeleted = 40404
+	codeSubjectLive    = 40405
+	codeVersionDeleted = 40406
+	codeVersionLive    = 40407
 	codeNoConfig       = 40408
+	codeNoMode         = 40409
 	codeInvalidSchema  = 42201
 	codeInvalidVersion = 42202
+	codeInvalidLevel   = 42203
+	codeInvalidMode    = 42204
 	codeNotPermitted   = 42205
+	codeReferenced     = 42206
+	codeInvalidSubject = 42208
+	codeTooLarge       = 42209
 	codeStoreError     = 50001
 )
 
@@ -81,13 +93,16 @@ func (r *request) verdict(err error) error {
 }
 
 // readOnly is the advice for all that would change the registry.
-const readOnly = "klogfs only reads schemas: to change them, run a real registry on a store (klogfs serve DIR), " +
-	"and give clients its URL"
+const readOnly = "klogfs only reads schemas: to change them, serve a store with --registry-write, " +
+	"or run a real registry on a store and give clients its URL"
 
 // unknown answers the requests that have no route.
 func (r *request) unknown() (any, error) {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return nil, refuse(http.StatusNotFound, "klogfs's registry has no %.200q", r.URL.Path)
+	}
+	if r.writer != nil {
+		return nil, refuse(codeNotPermitted, "klogfs's registry doesn't take %.20s %.200q", r.Method, r.URL.Path)
 	}
 	return nil, refuse(codeNotPermitted, readOnly)
 }
@@ -103,6 +118,11 @@ func (r *request) qualify(name string) schema.Version {
 
 // subject returns the subject of the path, or the one for which that is an alias.
 func (r *request) subject() schema.Version { return r.Alias(r.qualify(r.PathValue("subject"))) }
+
+// errNoSubject says that a subject has no versions.
+func errNoSubject(subject schema.Version) error {
+	return refuse(codeNoSubject, "Subject '%.200s' not found.", subject.QualifiedSubject())
+}
 
 // hasPrefix reports whether a subject passes the query's subjectPrefix. Without one, those of all contexts do.
 func (r *request) hasPrefix(subject schema.Version) bool {

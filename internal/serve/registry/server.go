@@ -1,5 +1,7 @@
-// Package registry answers the requests of Confluent's schema registry that read and look up, from the topic in which a
-// registry has stored its schemas. So consumers can decode a backup or a dead disk. It never registers a schema.
+// Package registry answers the requests of Confluent's schema registry from the topic in which a registry stores its schemas.
+// So consumers can decode a backup or a dead disk. On a store, it can also take the requests that write.
+//
+// The topic is the only state. A request that writes reads it to its end, decides, and appends only if that is still the end.
 //
 //	server.go       HTTP, logins and limits
 //	connections.go  the limit of connections
@@ -9,6 +11,13 @@
 //	subjects.go     /subjects: their versions
 //	lookup.go       finding the version that has a client's schema
 //	settings.go     /config, /mode, /contexts and /associations
+//	writer.go       appending to the topic
+//	candidate.go    checking the schema that a client wants to register
+//	register.go     choosing its ID and version
+//	fingerprint.go  finding it under other subjects
+//	levels.go       /compatibility, and the levels
+//	delete.go       deleting versions and subjects
+//	configure.go    changing /config and /mode
 package registry
 
 import (
@@ -18,6 +27,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"runtime"
@@ -37,6 +47,8 @@ import (
 type Options struct {
 	// Topic has the schemas.
 	Topic string
+	// Writable lets clients change the topic. The source must have a Writer.
+	Writable bool
 	// TLS is nil without encryption, and Users without a login.
 	TLS   *tls.Config
 	Users *sasl.Users
@@ -54,11 +66,12 @@ const (
 type Server struct {
 	Options
 	topic       *topic
+	writer      *writer // nil unless Writable is set
 	routes      *http.ServeMux
 	connections connections
 	// working is held while an answer is computed, which can mean compiling schemas.
 	working *semaphore.Weighted
-	// comparing takes its place for a look-up, which may compile each version of a subject. So consumers don't wait for that.
+	// comparing takes its place for a look-up or a change, which may compile many schemas. So consumers don't wait for that.
 	comparing *semaphore.Weighted
 	// large is held while a request or its answer can take megabytes. So slow clients with such requests delay no others.
 	large *semaphore.Weighted
@@ -68,14 +81,19 @@ type Server struct {
 func New(from source.Stored, opts Options) *Server {
 	s := &Server{
 		Options:     opts,
-		topic:       newTopic(from, opts.Topic, opts.Log),
+		topic:       newTopic(from, opts),
 		routes:      http.NewServeMux(),
 		working:     semaphore.NewWeighted(int64(2 * runtime.GOMAXPROCS(0))),
 		comparing:   semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0))),
 		connections: connections{open: map[net.Conn]*connection{}},
 		large:       semaphore.NewWeighted(2),
 	}
-	for pattern, answer := range routes {
+	all := maps.Clone(routes)
+	if opts.Writable {
+		s.writer = newWriter(s.topic)
+		maps.Copy(all, writableRoutes)
+	}
+	for pattern, answer := range all {
 		method, path, _ := strings.Cut(pattern, " ")
 		s.routes.Handle(pattern, s.handler(answer))
 		s.routes.Handle(method+" /contexts/{context}"+strings.TrimSuffix(path, "/{$}"), s.handler(answer))
@@ -102,7 +120,7 @@ var routes = map[string]func(*request) (any, error){
 	"GET /subjects/{subject}/versions/{version}/referencedby": (*request).referencedBy,
 	"GET /subjects/{subject}/metadata":                        (*request).latestWithMetadata,
 	"POST /subjects/{subject}":                                (*request).lookUp,
-	"POST /subjects/{subject}/versions":                       (*request).register,
+	"POST /subjects/{subject}/versions":                       (*request).registerKnown,
 
 	"GET /config":           (*request).config,
 	"GET /config/{subject}": (*request).config,
@@ -111,6 +129,28 @@ var routes = map[string]func(*request) (any, error){
 	"GET /contexts":         (*request).contexts,
 
 	"GET /associations/resources/{namespace}/{name}": (*request).associations,
+}
+
+// writableRoutes add to the routes, or replace them.
+var writableRoutes = map[string]func(*request) (any, error){
+	"POST /subjects/{subject}":                      (*request).lookUpValid,
+	"POST /subjects/{subject}/versions":             writing((*request).register),
+	"DELETE /subjects/{subject}":                    writing((*request).deleteSubject),
+	"DELETE /subjects/{subject}/versions/{version}": writing((*request).deleteVersion),
+
+	"POST /compatibility/subjects/{subject}/versions":           (*request).testCompatibility,
+	"POST /compatibility/subjects/{subject}/versions/{version}": (*request).testCompatibility,
+
+	"PUT /config":              writing((*request).setConfig),
+	"PUT /config/{subject}":    writing((*request).setConfig),
+	"DELETE /config":           writing((*request).deleteConfig),
+	"DELETE /config/{subject}": writing((*request).deleteConfig),
+	"GET /mode":                (*request).storedMode,
+	"GET /mode/{subject}":      (*request).storedMode,
+	"PUT /mode":                writing((*request).setMode),
+	"PUT /mode/{subject}":      writing((*request).setMode),
+	"DELETE /mode":             writing((*request).deleteMode),
+	"DELETE /mode/{subject}":   writing((*request).deleteMode),
 }
 
 // Serve accepts connections until the context ends. Then it closes them and the listener.
@@ -203,14 +243,14 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, answer func(*req
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "read the request: %v", err)
 	}
-	return s.compute(&request{Request: r, query: r.URL.Query(), body: body}, answer)
+	return s.compute(&request{Request: r, query: r.URL.Query(), body: body, writer: s.writer}, answer)
 }
 
 // compute returns the answer to a request that has been read.
 func (s *Server) compute(r *request, answer func(*request) (any, error)) (result any, err error) {
 	s.connections.workFor(r.Request, func() { r.contents = s.topic.current(r.Context()) })
 	turn := s.working
-	if r.Method == http.MethodPost {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		turn = s.comparing
 	}
 	if err := turn.Acquire(r.Context(), 1); err != nil {

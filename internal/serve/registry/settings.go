@@ -2,32 +2,60 @@ package registry
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/catalog"
 )
+
+// fields are those of a JSON object.
+type fields map[string]json.RawMessage
+
+// text returns a field if it is a string, or else "".
+func (f fields) text(name string) (value string) {
+	_ = json.Unmarshal(f[name], &value) // it stays empty
+	return value
+}
+
+// setting returns the first configuration or mode that one of some subjects has. It is empty if none has one.
+func (r *request) setting(kind catalog.Kind, subjects ...schema.Version) (fields, error) {
+	found := fields{}
+	for _, subject := range subjects {
+		if stored := r.Setting(kind, subject); stored != nil {
+			err := json.Unmarshal(stored, &found)
+			delete(found, "subject") // only the record has it
+			return found, err
+		}
+	}
+	return found, nil
+}
+
+// configFor returns the configuration that applies to a subject. It always has a level.
+func (r *request) configFor(subject schema.Version) (fields, error) {
+	config := fields{levelField: json.RawMessage(`"BACKWARD"`)} // the default of a registry, which the topic lacks
+	for _, scope := range []schema.Version{{}, {Context: subject.Context}, subject} {
+		narrower, err := r.setting(catalog.Config, scope)
+		if err != nil {
+			return nil, err
+		}
+		maps.DeleteFunc(narrower, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
+		maps.Copy(config, narrower)
+	}
+	return config, nil
+}
 
 // config returns the configuration of a subject, a context, or the registry.
 func (r *request) config() (any, error) {
 	subject := r.qualify(r.PathValue("subject"))
-	stored := r.Config(subject)
-	if stored == nil && subject.Subject != "" && !r.flag("defaultToGlobal") {
+	if subject.Subject == "" || r.flag("defaultToGlobal") {
+		return r.configFor(subject)
+	}
+	if r.Setting(catalog.Config, subject) == nil {
 		return nil, refuse(codeNoConfig, "Subject '%.200s' does not have subject-level compatibility configured", subject.QualifiedSubject())
 	}
-	for _, wider := range []schema.Version{{Context: subject.Context}, {}} {
-		if stored == nil {
-			stored = r.Config(wider)
-		}
-	}
-	config := map[string]json.RawMessage{}
-	if stored == nil {
-		config["compatibilityLevel"] = json.RawMessage(`"BACKWARD"`) // the default of a registry, which the topic lacks
-	} else if err := json.Unmarshal(stored, &config); err != nil {
-		return nil, err
-	}
-	delete(config, "subject") // only the record has it
-	return config, nil
+	return r.setting(catalog.Config, subject)
 }
 
 func (r *request) mode() (any, error) { return map[string]string{"mode": "READONLY"}, nil }

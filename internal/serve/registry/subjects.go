@@ -17,6 +17,13 @@ func (r *request) shows(v catalog.Registration) bool {
 	return !v.Deleted || r.flag("deleted")
 }
 
+func isLive(v catalog.Registration) bool { return !v.Deleted }
+
+// liveVersions returns the versions of a subject that aren't deleted, in ascending order.
+func (r *request) liveVersions(subject schema.Version) []catalog.Registration {
+	return slices.DeleteFunc(r.Versions(subject), func(v catalog.Registration) bool { return v.Deleted })
+}
+
 // versionsOf returns the versions of a subject that the query includes, in ascending order.
 func (r *request) versionsOf(subject schema.Version) []catalog.Registration {
 	return slices.DeleteFunc(r.Versions(subject), func(v catalog.Registration) bool { return !r.shows(v) })
@@ -40,7 +47,7 @@ func (r *request) versions() ([]catalog.Registration, error) {
 		found = append(found, versions...)
 	}
 	if len(found) == 0 {
-		return nil, refuse(codeNoSubject, "Subject '%.200s' not found.", subject.QualifiedSubject())
+		return nil, errNoSubject(subject)
 	}
 	return found, nil
 }
@@ -48,8 +55,8 @@ func (r *request) versions() ([]catalog.Registration, error) {
 func (r *request) subjects() (any, error) {
 	var names []string
 	for _, subject := range r.Subjects(true) {
-		isLive := slices.ContainsFunc(r.Versions(subject), func(v catalog.Registration) bool { return !v.Deleted })
-		if r.hasPrefix(subject) && r.shows(catalog.Registration{Deleted: !isLive}) {
+		versions := r.Versions(subject)
+		if len(versions) > 0 && r.hasPrefix(subject) && r.shows(catalog.Registration{Deleted: !slices.ContainsFunc(versions, isLive)}) {
 			names = append(names, subject.QualifiedSubject())
 		}
 	}
@@ -58,11 +65,14 @@ func (r *request) subjects() (any, error) {
 
 func (r *request) versionNumbers() (any, error) {
 	versions, err := r.versions()
-	var numbers []int
+	return page(r, numbersOf(versions)), err
+}
+
+func numbersOf(versions []catalog.Registration) (numbers []int) {
 	for _, v := range versions {
 		numbers = append(numbers, v.Version.Number)
 	}
-	return page(r, numbers), err
+	return numbers
 }
 
 // byVersion returns the version that the path names.
@@ -71,7 +81,7 @@ func (r *request) byVersion() (v catalog.Registration, _ error) {
 	number, err := strconv.Atoi(name)
 	isLatest := name == "latest" || number == schema.Latest
 	if !isLatest && (err != nil || number < 1) {
-		return v, refuse(codeInvalidVersion, "the version %.40q is neither a number above 0 nor latest", name)
+		return v, refuse(codeInvalidVersion, "The specified version '%.40s' is not a valid version id: give a number above 0, or latest", name)
 	}
 	if isLatest { // a deleted version never is
 		r.query.Del("deleted")

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
 	"klogfs/internal/source"
 )
@@ -21,13 +23,31 @@ type contents struct {
 	unread error
 	// hint is "", or says why a schema may be missing.
 	hint string
+	// at says how far the topic was read.
+	at position
+	// hidesRemoved is set if clients can delete versions permanently. Otherwise these stay, so that old records can be decoded.
+	hidesRemoved bool
 }
+
+// Versions is that of the catalog, without the versions that are hidden.
+func (c contents) Versions(subject schema.Version) []catalog.Registration {
+	return slices.DeleteFunc(c.Catalog.Versions(subject), c.hides)
+}
+
+// WithID is that of the catalog, without the versions that are hidden.
+func (c contents) WithID(id schema.ID) []catalog.Registration {
+	return slices.DeleteFunc(c.Catalog.WithID(id), c.hides)
+}
+
+func (c contents) hides(v catalog.Registration) bool { return c.hidesRemoved && v.Removed }
 
 // topic follows the topic with the schemas. A registry writes only to its first partition.
 type topic struct {
 	source source.Stored
 	name   string
 	log    *slog.Logger
+	// writable is set if clients can change the topic.
+	writable bool
 
 	reading timelimit.Task
 	known   atomic.Pointer[contents]
@@ -48,8 +68,8 @@ type position struct {
 	epoch int32
 }
 
-func newTopic(from source.Stored, name string, log *slog.Logger) *topic {
-	t := &topic{source: from, name: name, log: log, catalog: catalog.New()}
+func newTopic(from source.Stored, opts Options) *topic {
+	t := &topic{source: from, name: opts.Topic, log: opts.Log, writable: opts.Writable, catalog: catalog.New()}
 	t.known.Store(&contents{Catalog: t.catalog})
 	return t
 }
@@ -70,26 +90,33 @@ func (t *topic) warnIfUnusable(ctx context.Context) {
 	case ctx.Err() != nil:
 	case known.unread != nil:
 		t.log.Warn("the registry can't read its schemas", slog.Any("cause", known.unread))
+	case t.writable:
+		if _, err := t.partitionToWrite(known); err != nil && !errors.Is(err, errTopicMissing) {
+			t.log.Warn("the registry can't store schemas", slog.Any("cause", err))
+		}
 	case len(known.Subjects(true)) == 0:
 		t.log.Warn("the registry has no schemas", slog.String("topic", t.name), slog.String("cause", known.hint))
 	}
 }
 
 func (t *topic) update() {
-	var known contents
+	known := contents{hidesRemoved: t.writable}
 	found := t.source.Catalog(false).ByName[t.name]
 	if found == nil {
 		found = t.source.Catalog(true).ByName[t.name]
 	}
 	if found == nil {
 		t.restart([16]byte{})
-		known.hint = fmt.Sprintf("the topic %s isn't here: add it to the backup, or name another one with --schemas-topic", t.name)
+		if !t.writable {
+			known.hint = fmt.Sprintf("the topic %s isn't here: add it to the backup, or name another one with --schemas-topic", t.name)
+		}
 	} else if err := t.read(found); err != nil {
 		known.unread = fmt.Errorf("can't read the topic %s: %w", t.name, err)
 	} else {
 		known.hint = t.hint(found)
 	}
 	known.Catalog = t.catalog
+	known.at = t.at
 	t.known.Store(&known)
 }
 
@@ -144,6 +171,9 @@ func (t *topic) read(found *source.StoredTopic) error {
 func (t *topic) readPart(log source.StoredLog) error {
 	fetched, err := log.Fetch(source.FetchRange{Offset: t.at.next, MaxBytes: 1 << 20, AtLeastOne: true})
 	if err != nil {
+		return err
+	}
+	if err := t.sync(); err != nil {
 		return err
 	}
 	data := fetched.Bytes
