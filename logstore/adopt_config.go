@@ -40,6 +40,11 @@ func keepAll(compact bool) map[string]string {
 }
 
 // configure returns the configuration of a topic. It always has the policy and both limits of retention.
+// Each setting comes from the first place that has it:
+//
+//  1. The metadata log: the topic's settings, this broker's dynamic settings, and those of all brokers.
+//  2. The cleaner's checkpoint, which shows that the topic was compacted. If the metadata log has the topic, a given policy wins.
+//  3. The given server properties, for deletingKeys.
 func (a *adoption) configure(t *inventory.Topic) map[string]string {
 	if a.damage != nil {
 		return a.keepForever(t, fmt.Sprintf("the metadata log can't be used (%v)", a.damage))

@@ -206,7 +206,8 @@ func (s *Store) openPartitions() {
 	begun := time.Now()
 	var g errgroup.Group
 	g.SetLimit(4 * runtime.GOMAXPROCS(0))
-	// The first append to each log waits for the committed offsets, so these must not wait for a large log.
+	// The first append to each log waits for the committed offsets, because those beyond its end after a crash must be reset.
+	// If they can't be read, it fails. So they must not wait for a large log.
 	for _, p := range slices.Concat(s.catalog.partitionsOf(layout.GroupsTopic), s.withoutGroups()) {
 		if !p.log.IsReady() {
 			g.Go(func() error {

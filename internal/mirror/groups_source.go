@@ -60,7 +60,7 @@ func (f *topicFollower) chooseGroupsSource(ctx context.Context, meta cluster.Met
 		s.obstacle = f.whyNotListed(ctx, meta)
 		exists = cluster.LacksACL(s.obstacle) || f.store.GroupsTopicID() != ""
 	case polledID(f.store) != "" && f.store.Keep() != layout.KeepCluster && !f.needsGroupsTopic():
-		s.obstacle = errHasHistory
+		s.obstacle = errHasHistory // an archive stops polling only if --topic names the topic
 	case f.opts.Topics.Has(name):
 		s.obstacle = f.whyNotReadable(ctx, t, meta.Brokers)
 	}

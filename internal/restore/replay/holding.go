@@ -13,7 +13,8 @@ import (
 // holding returns the settings with which a topic takes all records, and keeps them as they are.
 //
 // Some clusters fix cleanup.policy when a topic is created. So a topic has its final policy from the start if it can, and a lag
-// holds the cleaner back. But a compacted topic refuses records without keys.
+// holds the cleaner back. But a compacted topic refuses records without keys. Where the lag is refused, as by MSK Serverless,
+// an audit verifies only that each key ends with the backup's value.
 func (d *draft) holding(t *topic, claim string) config {
 	effective := d.effective()
 	held := config{timestampTypeKey: "CreateTime", beforeKey: anyTime, afterKey: claim}
