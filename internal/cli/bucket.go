@@ -37,7 +37,7 @@ func bucketFlags() []cli.Flag {
 }
 
 func trustFlag() cli.Flag {
-	return boolFlag("trust-state-times", "go by the states' own times, as a copy needs")
+	return boolFlag("trust-state-times", "let --as-of ignore upload times, as a copy needs")
 }
 
 // refuseBucketFlags returns an error if one of bucketFlags is given. It is for other sources.

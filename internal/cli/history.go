@@ -30,8 +30,8 @@ func historyCommand() *cli.Command {
   klogfs history --json s3://backups/prod
   klogfs history --trust-state-times s3://backups/prod
 
-The times are for --as-of. A range can have pauses. Deleted topics and purges are listed while
-their records are set aside; of frequent purges, only some.`,
+The times are for --as-of. A range can have pauses. Deleted topics and records are listed as long as
+the backup keeps them. Of frequent deletions, only some are listed.`,
 		Flags: []cli.Flag{
 			jsonFlag("range and deletion"), keyFileFlag(), trustFlag(),
 			&cli.DurationFlag{Name: "timeout", Value: 30 * time.Second, Usage: "fail after `DURATION` without progress"},

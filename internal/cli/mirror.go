@@ -46,7 +46,7 @@ func mirrorCommand() *cli.Command {
 
 BACKUP is a directory or ` + bucketForm + `. It gets the cluster's offsets, timestamps, transactions
 and groups. The command continues where it stopped, and without --once runs until it is interrupted.
-Give a stopped mirror's directory instead of the cluster to upload it to a bucket.`,
+To upload a backup to a bucket, give its directory instead of the cluster.`,
 		Flags:        mirrorFlags(),
 		OnUsageError: usageError,
 		Action:       mirrorAction,
@@ -121,7 +121,7 @@ func mirrorAction(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("json") && !opts.Once {
-		return usage("--json needs --once: a mirror that keeps running has its state in status.json, and takes --log-format json")
+		return usage("--json needs --once: a mirror that keeps running writes status.json, and takes --log-format json")
 	}
 	return mirrorCluster(c, dir, opts, keep)
 }

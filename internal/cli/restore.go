@@ -41,7 +41,7 @@ func restoreCommand() *cli.Command {
   klogfs restore --dry-run --until -15m s3://backups/prod kafka://new:9092
   klogfs restore /backup/kafka node1 node2 node3
 
-BACKUP is a mirror, a store, a broker's log directory or ` + bucketForm + `, and is only read. A running
+BACKUP is a log directory of a mirror, a store or a broker, or ` + bucketForm + `. It is only read. A running
 cluster gives the records new offsets, and the groups' offsets are translated. Each TARGET must be
 missing or empty, and becomes the log directory of a new broker.`,
 		Flags:        restoreFlags(),
