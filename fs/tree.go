@@ -64,18 +64,18 @@ func Tree() []Part {
 			file("<p>/log-start-offset", "The first offset. Write an offset to delete the records before it."),
 			logDirFile("control", "Write `clean` to apply retention now, or `compact` to compact topics now."),
 		}},
-		{"State and backups", []File{
+		{"Status and backups", []File{
 			file("README", "Commands to try."),
 			file("errors", "The newest refusals and warnings, with path, line, cause and remedy. Look here after `Invalid argument`."),
-			file("status.json metrics", "The state of the store, as JSON and for Prometheus."),
+			file("status.json metrics", "The status of the mount, as JSON and for Prometheus."),
 			file("<p>/status.json", "Offsets, sizes, and the damage that was found."),
-			file("activity.json <p>/newest.json", "What `klogfs top` shows: the state of all partitions, and the newest records. `ls` hides them."),
+			file("activity.json <p>/newest.json", "What `klogfs top` shows: the figures of all partitions, and the newest records. `ls` hides them."),
 			clusterFile("topics/<topic>/ends.json <p>/fetch",
 				"What `klogfs cat` reads in the mount of a cluster: the ends of all partitions, and record batches. `ls` hides them."),
 			file("topic-request", "What `klogfs topic` writes to create many partitions in one step. `ls` hides it."),
-			logDirFile("sizes", "Reading it measures all files, as `klogfs warm --sizes` does. `ls` hides it."),
+			logDirFile("sizes", "Reading it finds the exact sizes of all views, as `klogfs warm --sizes` does. `ls` hides it."),
 			logDirFile("<p>/segments/", "The partition's files, as they are on disk."),
-			logDirFile("raw/", "The store as one Kafka log directory, for backups."),
+			logDirFile("raw/", "All logs as one Kafka log directory, for backups."),
 		}},
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestMessagesExist checks that the code has each error of mirror, restore and buckets that the troubleshooting page quotes.
+// TestMessagesExist checks that the code has each error of logins, mirror, restore and buckets that the troubleshooting page quotes.
 func TestMessagesExist(t *testing.T) {
 	var code strings.Builder
 	for name, content := range readFiles(t, ".go") {
@@ -15,12 +15,15 @@ func TestMessagesExist(t *testing.T) {
 	}
 	page := readFiles(t, ".md")["docs/troubleshooting.md"]
 	parts := strings.Split(page, "| message | what to do |\n| --- | --- |\n")
-	if len(parts) != 3 {
+	if len(parts) != 4 {
 		t.Fatal("the page lacks a table")
 	}
-	backups, _, _ := strings.Cut(parts[1], "\n\n")
-	buckets, _, _ := strings.Cut(parts[2], "\n\n")
-	for row := range strings.Lines(backups + "\n" + buckets) {
+	var rows []string
+	for _, part := range parts[1:] {
+		table, _, _ := strings.Cut(part, "\n\n")
+		rows = append(rows, strings.Split(table, "\n")...)
+	}
+	for _, row := range rows {
 		message := strings.TrimSpace(strings.Split(row, "|")[1])
 		if !strings.Contains(code.String(), message) {
 			t.Errorf("no code says %q", message)

@@ -42,8 +42,8 @@ func TestBucketPage(t *testing.T) {
 	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Back up to a bucket")...)
 
 	shell.MustRun(t, console.Example{Command: "klogfs mirror --once --quiet kafka://broker:9092 mirror"})
-	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Move an existing mirror")...)
-	shell.MustRun(t, console.Example{Command: "klogfs cat s3://backups/archive orders | cmp - cluster/orders-0/values"})
+	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Upload an existing backup")...)
+	shell.MustRun(t, console.Example{Command: "klogfs cat s3://backups/kafka orders | cmp - cluster/orders-0/values"})
 
 	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Change the key")...)
 	shell.MustRun(t, console.Example{Command: "klogfs cat --key-file new.key s3://backups/new orders | cmp - cluster/orders-0/values"})
@@ -51,7 +51,11 @@ func TestBucketPage(t *testing.T) {
 
 	shell.MustRun(t, exportOf(server.ReaderEnv()), console.Example{Command: "unset AWS_CA_BUNDLE; export RCLONE_FAST_LIST=true"})
 	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Copy a backup")...)
-	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Check the backup", "Read and restore")...)
+	shell.MustRun(t, console.Example{
+		Command: "klogfs check --max-age 26h --against kafka://broker:9092 s3://backups/prod",
+		Want:    "…\nklogfs: the backup is good: a mirror of cluster …\n",
+	})
+	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Read and restore")...)
 	shell.MustRun(t, console.Example{Command: "klogfs cat restored orders | cmp - cluster/orders-0/values"})
 
 	// A service may know the times of its objects only to the second.
@@ -66,9 +70,9 @@ func TestBucketPage(t *testing.T) {
 		console.Example{Command: "klogfs umount cluster"})
 }
 
-// cronJob returns the page's line for cron. It must print nothing, or cron would send mail each night.
+// cronJob returns the page's line for cron. It must print nothing, or cron would send mail after each run.
 func cronJob(t *testing.T) console.Example {
-	job := regexp.MustCompile(`(?m)^(B=.*)\n0 2 \* \* \* backup (.*)$`).FindStringSubmatch(string(readProject(t, "docs/bucket.md")))
+	job := regexp.MustCompile(`(?m)^(B=.*)\n0 2,14 \* \* \* backup (.*)$`).FindStringSubmatch(string(readProject(t, "docs/bucket.md")))
 	if job == nil {
 		t.Fatal("docs/bucket.md has no line for cron")
 	}

@@ -113,7 +113,7 @@ func testMirrorPage(t *testing.T, c *kafkaClient) {
 	dir := t.TempDir()
 	shell := c.newPageShell(dir, "other:/backup/kafka/", "rsync/")
 	shell.MustRun(t, console.Example{Command: "export RESTIC_REPOSITORY=restic RESTIC_PASSWORD=x; restic init >&2"})
-	shell.MustRun(t, console.Load(t, "docs/mirror.md", "Mirror a cluster", "Take the copy off the machine")...)
+	shell.MustRun(t, console.Load(t, "docs/mirror.md", "Mirror a cluster", "Take the backup off the machine")...)
 	shell.MustRun(t, console.Load(t, "docs/monitoring.md", "Mirrors")...)
 	shell.MustRun(t, console.Example{Command: "kill $! && wait $!"})
 	shell.MustRun(t, console.Example{Command: "restic restore latest --target restored >&2"})
@@ -145,13 +145,14 @@ func testRestorePage(t *testing.T, c *kafkaClient) {
 	shell := c.newPageShell(dir, "/backup/kafka", "backup", "/mnt/disk", dir+"/disk", "/var/lib/kafka/data", "earlier",
 		"2026-12-17T14:00", now.Add(-time.Minute).Format("2006-01-02T15:04"),
 		"kafka://new:9092", c.sourceURL()+" --topic orders --rename orders=moved",
+		": start the applications", ": only a backup that is in use …; then start the applications", // no mirror runs
 		"localhost:19092", kafkatest.ReserveAddr(t), "localhost:19093", kafkatest.ReserveAddr(t))
 	shell.MustRun(t, console.Example{Command: "mkdir disk1 disk2 disk3"})
-	shell.MustRun(t, console.Load(t, "docs/restore.md", "Test a backup", "A new cluster", "An earlier state")...)
+	shell.MustRun(t, console.Vary(console.Load(t, "docs/restore.md", "Test a backup", "A new cluster", "An earlier time"))...)
 	shell.MustRun(t, console.Example{Command: "export XDG_STATE_HOME=$PWD/state"})
 	shell.MustRun(t, console.Load(t, "docs/restore.md", "A running cluster")...)
 	shell.MustRun(t, console.Example{Command: "sleep 5 && klogfs mirror --once --quiet " + c.sourceURL() + " backup"}) // a move needs a quiet end
-	shell.MustRun(t, console.Load(t, "docs/restore.md", "Move to another cluster")...)
+	shell.MustRun(t, console.Vary(console.Load(t, "docs/restore.md", "Move to another cluster"))...)
 
 	checkEqual(t, "values of the earlier state", newMount(t, dir+"/earlier").read("orders-0", "values"), []byte(`{"a":"\t"}`+"\n\xff\n\n"))
 	records := fmt.Sprintf("%d 1 k 10 {\"a\":\"\\t\"} \n%d -1  2 \xff\n h=1\n%d 2 k\t -1  \n",
