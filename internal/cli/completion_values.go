@@ -34,7 +34,7 @@ var completers = map[string]completer{
 	"COMMAND": helpTopics, "--decode": decodeKinds, "--partitioner": partitionerNames, "--sse": encryptionKinds, "--storage-class": storageClasses,
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
-	"NAME[:PARTITIONS]": nothing, "NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
+	"NAME[:PARTITIONS][:KEY=VALUE]...": nothing, "NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
 	"ADVERTISED=REAL": nothing, "OLD=NEW": nothing, "URL": nothing, "USER": nothing, "MASK": nothing, "--gid": nothing, "--umask": nothing,
 	"EXPRESSION": nothing, "FORMAT": nothing, "NAME=VALUE": nothing, "SEPARATOR": nothing, "SUBJECT": nothing, "[HOST:]PORT": nothing,
 }

@@ -17,7 +17,7 @@ func serveCommand() *cli.Command {
 		Usage:     "stand in for a broker: let Kafka's clients use a store or read a backup",
 		ArgsUsage: "LOGDIR...|" + bucketForm + " [-- COMMAND...]",
 		Description: `  klogfs serve --temporary --topic orders:3 -- make test
-  klogfs serve --create /srv/klogfs
+  klogfs serve --create --topic prices:3:cleanup.policy=compact /srv/klogfs
   klogfs serve /backup/kafka
 
 Clients can write to a store, which is a log directory of klogfs. A broker's directory or a backup is
@@ -33,7 +33,7 @@ func serveFlags() []cli.Flag {
 	general := []cli.Flag{
 		boolFlag("temporary", "use a new store that is removed at the end, and a free port"),
 		boolFlag("create", "create a store if LOGDIR is missing or empty"),
-		&cli.StringSliceFlag{Name: "topic", Usage: "create the topic `NAME[:PARTITIONS]` if it is missing"},
+		&cli.StringSliceFlag{Name: "topic", Usage: "create `NAME[:PARTITIONS][:KEY=VALUE]...` if it is missing"},
 		boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
 		boolFlag("allow-delete", "let clients delete topics, records and groups"),
 		boolFlag("daemon", "print the address, and run in the background"),

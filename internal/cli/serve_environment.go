@@ -86,7 +86,10 @@ func (o origins) setFlag(c *cli.Context, flag cli.Flag, variable, value string) 
 		return err
 	}
 	values := []string{decimal(flag, value)}
-	if isRepeatable(flag) && name != "property" { // cleanup.policy=compact,delete is one setting
+	switch {
+	case name == "topic":
+		values = splitTopics(value)
+	case isRepeatable(flag) && name != "property": // cleanup.policy=compact,delete is one setting
 		values = strings.Split(value, ",")
 	}
 	for _, v := range values {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -13,17 +14,20 @@ import (
 	"klogfs/logstore/layout"
 )
 
+const topicExample = "orders:3:cleanup.policy=compact:segment.ms=60000"
+
 // wantedTopic is a value of --topic. Without a number, partitions is 0.
 type wantedTopic struct {
 	name       string
 	partitions int32
-	config     map[string]string
+	// config has the settings that the user has given. defaults has others, only for a new topic.
+	config, defaults map[string]string
 }
 
 // forSchemas returns the topic as a registry creates it. Retention would delete the schemas, and a registry reads one partition.
 func (t wantedTopic) forSchemas() wantedTopic {
 	t.partitions = max(t.partitions, 1)
-	t.config = map[string]string{"cleanup.policy": "compact"}
+	t.defaults = map[string]string{"cleanup.policy": "compact"}
 	return t
 }
 
@@ -45,6 +49,8 @@ func wantedTopics(c *cli.Context) ([]wantedTopic, error) {
 			topics = append(topics, topic)
 		} else if earlier.partitions != topic.partitions {
 			return nil, usage("--topic %s is given twice, with different numbers of partitions", topic.name)
+		} else if !maps.Equal(earlier.config, topic.config) {
+			return nil, usage("--topic %s is given twice, with different settings: give all in one, as in %s", topic.name, topicExample)
 		}
 		seen[topic.name] = topic
 	}
@@ -53,7 +59,11 @@ func wantedTopics(c *cli.Context) ([]wantedTopic, error) {
 
 func parseWantedTopic(value string) (wantedTopic, error) {
 	const mostPartitions = 10_000 // as for a client's request
-	name, digits, hasNumber := strings.Cut(value, ":")
+	head, settings, err := cutSettings(value)
+	if err != nil {
+		return wantedTopic{}, usage("--topic %q: %v", value, err)
+	}
+	name, digits, hasNumber := strings.Cut(head, ":")
 	if err := layout.ValidateNewTopic(name); err != nil {
 		return wantedTopic{}, usage("--topic %q: %v", value, err)
 	}
@@ -61,17 +71,17 @@ func parseWantedTopic(value string) (wantedTopic, error) {
 		return wantedTopic{}, usage("--topic %s: only klogfs itself creates this internal topic", name)
 	}
 	if !hasNumber {
-		return wantedTopic{name: name}, nil
+		return wantedTopic{name: name, config: settings}, nil
 	}
 	partitions, err := strconv.ParseInt(digits, 10, 32)
 	if err != nil || partitions < 1 || partitions > mostPartitions {
-		return wantedTopic{}, usage("--topic %q is not NAME[:PARTITIONS] with 1 to %d partitions, such as orders:3", value, mostPartitions)
+		return wantedTopic{}, usage("--topic %q is not NAME[:PARTITIONS][:KEY=VALUE]... with 1 to %d partitions, such as %s",
+			value, mostPartitions, topicExample)
 	}
-	return wantedTopic{name: name, partitions: int32(partitions)}, nil
+	return wantedTopic{name: name, partitions: int32(partitions), config: settings}, nil
 }
 
-// createWanted creates the topics that a store lacks. It creates none if an existing one has another number of partitions.
-// More partitions would move keys, so that is not done in passing.
+// createWanted creates the topics that a store lacks. It creates none if an existing one differs.
 func createWanted(stored source.Stored, topics []wantedTopic) error {
 	if len(topics) == 0 {
 		return nil
@@ -81,18 +91,33 @@ func createWanted(stored source.Stored, topics []wantedTopic) error {
 	}
 	existing := stored.Catalog(true).ByName
 	for _, want := range topics {
-		if has := existing[want.name]; has != nil && want.partitions != 0 && int(want.partitions) != len(has.Logs) {
-			return fmt.Errorf("--topic %s:%d: the topic exists with %s: leave out the number, or change the topic first",
-				want.name, want.partitions, usertext.Count(len(has.Logs), "partition", "partitions"))
+		if err := want.checkExisting(stored, existing[want.name]); err != nil {
+			return err
 		}
 	}
 	for _, want := range topics {
 		if existing[want.name] != nil {
 			continue
 		}
-		if err := stored.Writer().CreateTopic(want.name, want.partitions, want.config); err != nil {
+		settings := map[string]string{}
+		maps.Copy(settings, want.defaults)
+		maps.Copy(settings, want.config)
+		if err := stored.Writer().CreateTopic(want.name, want.partitions, settings); err != nil {
 			return fmt.Errorf("--topic %s: %w", want.name, err)
 		}
 	}
 	return nil
+}
+
+// checkExisting returns an error if the store's topic differs. has is nil if the store lacks the topic.
+// More partitions would move keys, so they are not added in passing.
+func (t wantedTopic) checkExisting(stored source.Stored, has *source.StoredTopic) error {
+	if has == nil {
+		return nil
+	}
+	if t.partitions != 0 && int(t.partitions) != len(has.Logs) {
+		return fmt.Errorf("--topic %s:%d: the topic exists with %s: leave out the number, or change the topic first",
+			t.name, t.partitions, usertext.Count(len(has.Logs), "partition", "partitions"))
+	}
+	return t.checkSettings(stored.TopicConfig(has))
 }
