@@ -106,6 +106,9 @@ type groupNode struct {
 // Lookup finds a partition that the group has committed an offset for. In a writable store it
 // finds any partition that exists.
 func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	if name == tree.OffsetsFile {
+		return n.enterQuery(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, name), n.openOffsets, out)
+	}
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
 		return nil, syscall.ENOENT
@@ -124,6 +127,20 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 		return nil, n.m.errno("look up partition of group", n.group+"/"+name, err)
 	}
 	return n.enterDir(ctx, dir, namedInode(syscall.S_IFDIR, 0, kindCommitted, n.group, name), out), 0
+}
+
+// openOffsets opens tree.OffsetsFile.
+func (n *groupNode) openOffsets(ctx context.Context) (gofs.FileHandle, error) {
+	all, err := n.m.store.Group(ctx, n.group)
+	if err != nil {
+		return nil, err
+	}
+	offsets := make(map[string]int64, len(all))
+	for tp, c := range all {
+		offsets[tp.String()] = c.Offset
+	}
+	c, err := n.m.json(offsets, n.m.started)
+	return &contentHandle{c}, err
 }
 
 // Readdir lists the partitions that the group has committed offsets for.

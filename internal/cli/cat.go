@@ -51,6 +51,7 @@ func catRangeFlags() []cli.Flag {
 		&cli.StringFlag{Name: "since", Usage: "select records at or after `TIME`"},
 		&cli.StringFlag{Name: "until", Usage: "select records before `TIME`"},
 		&cli.StringFlag{Name: "offset", Aliases: []string{"o"}, Usage: "start at `OFFSET`: 100, -10, 100..200, beginning or end"},
+		&cli.StringFlag{Name: "group", Usage: "start at the offsets of `GROUP`, and commit nothing"},
 		boolFlag("from-beginning", "start at the first offset, which is the default"),
 		boolFlag("latest", "select the newest record of each key, but no tombstone"),
 		&cli.Int64Flag{Name: "tail", DefaultText: "all", Usage: "print only the last `N` selected records"},
@@ -148,8 +149,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	if from.Cluster == "" { // the search reports the problems of a cluster
 		store.Log = log
 	}
-	schemasTopic := c.String("schemas-topic")
-	store.Topics = func(name string) bool { return name == schemasTopic || opts.Topics.Has(name) }
+	store.Topics = topicsToOpen(c, topics)
 	in, err := openToRead(c, from, source.Options{
 		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,
 		OnQuota: out.stderr.warnOfQuota,
@@ -158,6 +158,9 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		return 0, err
 	}
 	defer closeSoon(in)
+	if err := startAtGroup(c, in, &opts); err != nil {
+		return 0, err
+	}
 	if c.IsSet("max-messages") && opts.Limit == 0 {
 		return 0, nil
 	}

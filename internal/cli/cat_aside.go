@@ -109,6 +109,10 @@ func concerns(opts *search.Options, e aside.Entry) bool {
 		return (from == nil || *from < s.To) && (to == nil || *to > s.From) && opts.Since <= s.Last.UnixMilli()
 	}
 	for number, spans := range e.Spans {
+		if opts.Group != nil {
+			committed := opts.Group.Offsets[layout.TopicPartition{Topic: e.Topic, Partition: int32(number)}]
+			spans = slices.DeleteFunc(slices.Clone(spans), func(s aside.Span) bool { return s.To <= committed })
+		}
 		has := func(r search.PartitionRange) bool { return int(r.First) <= number && number <= int(r.Last) }
 		if (len(opts.Partitions) == 0 || slices.ContainsFunc(opts.Partitions, has)) && slices.ContainsFunc(spans, isSelected) {
 			return true

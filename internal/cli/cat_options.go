@@ -175,7 +175,7 @@ func catArguments(c *cli.Context) (open.Address, source.Topics, error) {
 	case slices.ContainsFunc(topics, open.IsCluster):
 		err = usage("the cluster must come first: klogfs cat kafka://HOST:PORT TOPIC")
 	case err != nil:
-	case len(topics) == 0:
+	case len(topics) == 0 && !c.IsSet("group"):
 		err = usage("TOPIC is missing: give a name, or '*' for all topics")
 	case invalid != nil:
 		err = usage("%v", invalid)

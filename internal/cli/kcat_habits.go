@@ -79,7 +79,7 @@ func kcatAdviceForCat(flag string) string {
 	case flag == "Z":
 		return "--format jsonl shows null keys and values"
 	case flag == "G":
-		return "cat joins no group; a mount has the unread records of each in groups/"
+		return "--group GROUP starts at a group's offsets, but joins no group and commits nothing"
 	case strings.HasPrefix(flag, "f") && strings.Contains(flag, "%"):
 		return printfAdvice
 	case strings.HasPrefix(flag, "c") && wholeNumber().MatchString(flag[1:]):

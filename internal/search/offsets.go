@@ -63,12 +63,12 @@ func (s *Search) findStart(ctx context.Context, r span) error {
 		}
 		start = max(start, end-*last)
 	}
-	if s.isFirstRound && s.opts.Offsets != (Offsets{}) {
+	if r.at.mustCheckCommit || s.isFirstRound && s.opts.Offsets != (Offsets{}) {
 		if r.at.logStart, err = r.LogStartOffset(ctx); err != nil {
 			return err
 		}
 	}
-	r.at.next = min(max(start, s.opts.Offsets.first()), r.End)
+	r.at.next = min(max(start, r.at.from), r.End)
 	return nil
 }
 

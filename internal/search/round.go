@@ -22,10 +22,13 @@ import (
 type position struct {
 	// next is the first offset that wasn't searched, or unknown.
 	next int64
+	// from is the least offset that can be selected. mustCheckCommit is set while it is a commit that wasn't compared with the log.
+	from            int64
+	mustCheckCommit bool
 	// hasEnded is set if the record there is beyond the horizon.
 	hasEnded bool
 	// logStart and firstEnd describe the log in the first round. They are 0 for a later partition. logStart is only looked up
-	// for Options.Offsets, and firstEnd is unknown if the partition was unavailable.
+	// for Options.Offsets and a commit, and firstEnd is unknown if the partition was unavailable.
 	logStart, firstEnd int64
 	// truncation is the last one of the log that was applied to next.
 	log        source.Reader
@@ -64,6 +67,9 @@ func (s *Search) round(ctx context.Context, parts []source.State) error {
 	if s.isFirstRound {
 		s.reportOutside(parts)
 	}
+	if s.opts.Group != nil {
+		s.reportGroup(parts)
+	}
 	if s.opts.Latest {
 		spans = slices.DeleteFunc(spans, func(r span) bool { return r.End == unknown })
 		if err := s.keepLatest(ctx, spans); err != nil {
@@ -87,7 +93,7 @@ func (s *Search) spansOf(parts []source.State) (spans []span) {
 			continue
 		}
 		if r.at.next != unknown { // a follower may still be waiting for the first offset
-			r.at.next = max(r.at.next, min(s.opts.Offsets.first(), r.End))
+			r.at.next = max(r.at.next, min(r.at.from, r.End))
 		}
 		r.format = r.at.formatters.Formatter(s.opts.Format)
 		if r.decoder = r.format; s.opts.Filter.Where != nil && !s.opts.Format.Decodes() {
@@ -124,7 +130,9 @@ func (s *Search) positionOf(p source.State) *position {
 	if at == nil {
 		at = &position{next: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas)}
 		s.positions[key] = at
+		at.from = s.opts.Offsets.first()
 		if s.isFirstRound {
+			s.startAtCommit(at, p.TopicPartition)
 			if at.firstEnd = p.End; errors.Is(p.Err, source.ErrUnavailable) {
 				at.firstEnd = unknown
 			}

@@ -24,6 +24,8 @@ type Options struct {
 	Topics     source.Topics
 	Partitions Partitions
 	Offsets    Offsets
+	// Group may be nil. It can't be combined with Offsets.
+	Group *Group
 	// Records are selected from the time Since up to, but not including, Until, in milliseconds since 1970. Without
 	// bounds, these are math.MinInt64 and math.MaxInt64.
 	Since, Until int64
@@ -138,10 +140,7 @@ func (s *Search) run(ctx context.Context) error {
 	s.begun, s.isFirstRound = time.Now(), true
 	parts, err := s.awaitPartitions(ctx)
 	if err == nil {
-		err = checkFound(s.opts.Topics, s.watcher.all)
-	}
-	if err == nil && len(s.watcher.all) > 0 {
-		err = s.opts.Partitions.check(s.watcher.all)
+		err = s.checkSelection()
 	}
 	for pause := leastPause; err == nil; {
 		if err = s.round(ctx, parts); err != nil || !s.follows || s.incomplete || s.isComplete() || s.hasReachedTo(parts) {
@@ -157,6 +156,24 @@ func (s *Search) run(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// checkSelection returns an error if a topic or a partition that the user has named doesn't exist.
+func (s *Search) checkSelection() error {
+	all := s.watcher.all
+	ofGroup := s.opts.Group != nil && s.opts.Group.ChoosesTopics
+	if ofGroup && len(all) == 0 {
+		return fmt.Errorf("the source has none of the topics of group %q, such as %s", s.opts.Group.Name, s.opts.Topics[0])
+	}
+	if !ofGroup {
+		if err := checkFound(s.opts.Topics, all); err != nil {
+			return err
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return s.opts.Partitions.check(all)
 }
 
 // The pause between two looks at the partitions is some times as long as a look takes, because there may be thousands.

@@ -165,7 +165,7 @@ type Keeper interface {
 	RunPass(ctx context.Context, command string) error
 	// MeasureSizes measures the texts of all partitions, and returns how many bytes of logs it has read.
 	MeasureSizes(ctx context.Context) (int64, error)
-	// LogSizes returns the log directory and the size of each partition of some topics.
+	// LogSizes returns the log directory, the size and the known damage of each partition of some topics.
 	LogSizes(has func(topic string) bool) ([]partition.Status, error)
 }
 

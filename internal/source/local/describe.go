@@ -89,7 +89,9 @@ func (s *Store) checkTopics(topics source.Topics) error {
 func (s *Store) LogSizes(has func(topic string) bool) (all []partition.Status, _ error) {
 	for _, p := range s.Store.Partitions() {
 		if tp := p.TopicPartition(); has(tp.Topic) {
-			all = append(all, partition.Status{Topic: tp.Topic, Partition: tp.Partition, LogDir: location.Show(p.LogDir()), Bytes: p.Bytes()})
+			all = append(all, partition.Status{
+				Topic: tp.Topic, Partition: tp.Partition, LogDir: location.Show(p.LogDir()), Bytes: p.Bytes(), CorruptBatches: p.Files().CorruptBatches(),
+			})
 		}
 	}
 	return all, nil

@@ -17,6 +17,7 @@ func (s *Store) OpenGroup(_ context.Context, group string, tp logstore.TopicPart
 func (s *Store) Groups(context.Context) ([]string, error) { return s.Store.Groups() }
 
 func (s *Store) Group(_ context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	s.justOpened.Store(false) // a watcher must not show logs that are older than these commits
 	return s.Store.Group(name)
 }
 

@@ -1,7 +1,6 @@
 package mounted
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +45,7 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 	if err != nil {
 		return nil, err
 	}
-	names, err := readNames(m.path(dir))
+	offsets, err := m.readOffsets(dir)
 	if errors.Is(err, syscall.ENOTSUP) {
 		return nil, fmt.Errorf("%q: %w: %w: for a share group, use kafka-share-groups.sh", group, logstore.ErrUnknownGroup, groups.ErrNotConsumerGroup)
 	}
@@ -54,13 +53,9 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 		return nil, err
 	}
 	all := map[logstore.TopicPartition]groups.Committed{}
-	for _, name := range names {
-		offset, err := tree.ReadNumber(m.path(dir, name, offsetFile))
-		if errors.Is(err, os.ErrNotExist) {
-			continue // deleted after it was listed
-		}
-		tp, invalid := logstore.ParseTopicPartition(name)
-		if err := cmp.Or(err, invalid); err != nil {
+	for name, offset := range offsets {
+		tp, err := logstore.ParseTopicPartition(name)
+		if err != nil {
 			return nil, err
 		}
 		all[tp] = groups.Committed{Offset: offset}
@@ -69,6 +64,27 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 		return nil, fmt.Errorf("%q: %w", group, logstore.ErrUnknownGroup)
 	}
 	return all, nil
+}
+
+// readOffsets returns the offsets in a group's directory, by the names of the partitions.
+func (m *Mount) readOffsets(dir string) (map[string]int64, error) {
+	offsets := map[string]int64{}
+	err := tree.ReadJSON(m.path(dir, tree.OffsetsFile), &offsets)
+	if !errors.Is(err, os.ErrNotExist) {
+		return offsets, err
+	}
+	names, err := readNames(m.path(dir)) // the mount may have been running since before an upgrade
+	for _, name := range names {
+		offset, err := tree.ReadNumber(m.path(dir, name, offsetFile))
+		if errors.Is(err, os.ErrNotExist) {
+			continue // deleted after it was listed
+		}
+		if err != nil {
+			return nil, err
+		}
+		offsets[name] = offset
+	}
+	return offsets, err
 }
 
 // Members implements source.GroupAdmin.

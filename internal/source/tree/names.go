@@ -64,6 +64,10 @@ const TopicRequests = "create grow check\n"
 // Passes describes what a store does from time to time, and at once if its name is written to ControlFile.
 const Passes = "clean\tapply retention now\ncompact\tclean the logs of compacted topics\n"
 
+// OffsetsFile is a hidden file in a group's directory, with its offsets as JSON, by the names of the partitions. Reading each
+// partition's file instead would ask a cluster several times for each.
+const OffsetsFile = ".offsets"
+
 // SetAsideFile is a hidden file at the root of a bucket's mount. It tells klogfs cat what the mirror has set aside, because the
 // user of a mount may have no access to the bucket.
 const SetAsideFile = ".set-aside"
