@@ -21,7 +21,9 @@ func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() W
 		w := to.NewLineWriter(f)
 		lines, isLines := w.(*produce.LineWriter)
 		if schemas, ok := m.opts.Schemas.(schemaEncoder); ok && isLines {
-			lines.SetEncoder(m.interruptible(schemas.EncoderFor(p.TopicPartition(), id)))
+			encoder := schemas.EncoderFor(p.TopicPartition(), id)
+			m.recent.CheckFor(context.Background(), encoder, p.TopicPartition().Topic) // the read has its own time limit
+			lines.SetEncoder(m.interruptible(encoder))
 		}
 		return w
 	}

@@ -163,7 +163,12 @@ func list(values completer) completer {
 // decodeKinds completes [TOPIC=]KIND[,KIND...].
 func decodeKinds(l completion, word string) []complete.Candidate {
 	n := strings.Index(word, "=") + 1
-	kinds := list(func(completion, string) []complete.Candidate { return words("", serde.Names()...) })
+	kinds := list(func(_ completion, kind string) []complete.Candidate {
+		if strings.ContainsAny(kind, "./") {
+			return complete.Files(kind)
+		}
+		return words("", serde.Names()...)
+	})
 	return prefixed(word[:n], kinds(l, word[n:]))
 }
 

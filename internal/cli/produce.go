@@ -98,6 +98,9 @@ func produceAction(c *cli.Context) error {
 		return err
 	}
 	defer schemas.Close()
+	if schemas.HasFilesOnlyForOthers(topic) {
+		opts.Warn("--decode names no file for the topic " + topic)
+	}
 	var result load.Result
 	stop := func() {}
 	defer func() { stop() }() // a signal while the source is closed must not suppress the result

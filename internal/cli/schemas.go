@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"os/user"
 	"path/filepath"
 	"time"
@@ -14,10 +15,12 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/userdir"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/client"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/schema/schemafile"
 	"klogfs/logstore"
 )
 
@@ -34,7 +37,8 @@ func schemaFlags() []cli.Flag {
 		schemasTopicFlag(),
 		&cli.StringFlag{Name: "schema-registry", Usage: "first ask the schema registry at `URL`"},
 		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the registry's settings from `FILE`"},
-		&cli.StringSliceFlag{Name: "decode", Usage: "also decode `[TOPIC=]KIND`, such as debezium or long-keys"},
+		&cli.StringSliceFlag{Name: "decode", Usage: "also decode `[TOPIC=]KIND`, such as long-keys, order.avsc or shop.proto:shop.Order"},
+		&cli.StringSliceFlag{Name: "import-path", Usage: "find the imports of such files in `DIR`"},
 	)
 }
 
@@ -62,6 +66,11 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 			return nil, usage("--decode: %v", err)
 		}
 	}
+	var err error
+	opts.Files, err = readSchemaFiles(c, opts.Serdes.Files())
+	if err != nil {
+		return nil, err
+	}
 	var schemas *registry.Registry
 	server, err := registryClient(c, opts.Log, schemaCacheDir(c), func() string { return schemas.ClusterID() })
 	if err != nil {
@@ -75,6 +84,28 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 		}
 	}
 	schemas = registry.New(opts)
+	return schemas, nil
+}
+
+// readSchemaFiles returns the schemas in the files that --decode names.
+func readSchemaFiles(c *cli.Context, given []string) (map[string]*schema.Schema, error) {
+	importPaths := c.StringSlice("import-path")
+	if len(given) == 0 && len(importPaths) > 0 {
+		return nil, usage("--import-path needs a file in --decode, such as orders=shop.proto:shop.Order")
+	}
+	for _, dir := range importPaths {
+		if _, err := os.Stat(dir); err != nil {
+			return nil, usage("--import-path: %v", err)
+		}
+	}
+	schemas := map[string]*schema.Schema{}
+	for _, name := range given {
+		s, err := schemafile.Read(name, importPaths)
+		if err != nil {
+			return nil, usage("--decode: %s", usertext.Escape(err.Error()))
+		}
+		schemas[name] = s
+	}
 	return schemas, nil
 }
 

@@ -22,7 +22,7 @@ const (
 	JSON     Type = "JSON"
 )
 
-// Schema is a registered schema with all that it depends on. It doesn't change.
+// Schema is a schema with all that it depends on. It doesn't change.
 type Schema struct {
 	Type Type   `json:"schemaType"`
 	Text string `json:"schema"`
@@ -31,6 +31,11 @@ type Schema struct {
 
 	// Encrypted is set if a rule of the registry demands that serializers encrypt some fields, or the payload.
 	Encrypted bool `json:"encrypted,omitempty"`
+
+	// File is the name of the user's file, if the schema is from one. Then payloads have nothing of Confluent's format, and
+	// those of Protobuf are all the Message with this full name.
+	File    string `json:"-"`
+	Message string `json:"-"`
 
 	// The other fields depend on the topic for which the schema was looked up.
 
@@ -51,6 +56,9 @@ type Reference struct {
 	Name string `json:"name"`
 	Text string `json:"schema"`
 }
+
+// A Source is the text of one of the user's files.
+type Source struct{ Path, Text string }
 
 // Limits of a schema.
 const (
@@ -75,7 +83,8 @@ func (s *Schema) Size() int {
 // Equal reports whether two schemas are the same.
 func (s *Schema) Equal(other *Schema) bool {
 	return s.Type == other.Type && s.Text == other.Text && slices.Equal(s.References, other.References) &&
-		s.Foreign == other.Foreign && s.Encrypted == other.Encrypted && s.Unusable == other.Unusable
+		s.Foreign == other.Foreign && s.Encrypted == other.Encrypted && s.Unusable == other.Unusable &&
+		s.File == other.File && s.Message == other.Message
 }
 
 // Sum returns a checksum of the schema.
@@ -86,6 +95,9 @@ func (s *Schema) Sum() [sha256.Size]byte {
 	}
 	if s.Encrypted {
 		text = append(text, "encrypted"...)
+	}
+	if s.File != "" {
+		text = fmt.Appendf(text, "%q %q", s.File, s.Message)
 	}
 	return sha256.Sum256(append(text, s.Unusable...))
 }

@@ -26,7 +26,7 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 }
 
 func newDecoder(p *parser, root *node) (schema.Decoder, error) {
-	if root.kind == kindBytes {
+	if root.isRaw {
 		return rawDecoder{root}, nil
 	}
 	if err := walk(root); err != nil {

@@ -70,7 +70,7 @@ func (b *builder) addAs(d dialect, root *node, v *value.Value) (err error) {
 	b.clues = clues{}
 	b.steps = 0
 	clear(b.choices)
-	if root.kind != kindBytes {
+	if !root.isRaw {
 		return b.add(root, v)
 	}
 	b.out, err = b.appendBytes(b.out, root, v) // see rawDecoder

@@ -37,6 +37,7 @@ type node struct {
 	nullable      bool             // for null, and a union that has it
 	hasBinaryName bool             // for a record with the field "base64"
 	isZoned       bool             // for a string that is Debezium's timestamp with a zone
+	isRaw         bool             // for the schema "bytes" of a registry; see rawDecoder
 	children      []*node          // the types of the fields, the branches, or the type of the elements
 	names         []string         // of the fields, symbols or branches
 	texts         []schema.Literal // the names as JSON; that of a field has the comma before it and the colon after it

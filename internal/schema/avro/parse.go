@@ -38,6 +38,8 @@ type parser struct {
 	used  []*node // the types that the root uses, and the root
 	// forEncoder keeps the values of defaults, with all digits.
 	forEncoder bool
+	// locations is nil unless the texts are the user's files.
+	locations *locations
 }
 
 // parse returns the type that s defines, with all names resolved.
@@ -51,8 +53,14 @@ func (p *parser) parse(s *schema.Schema) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
+	root.isRaw = root.kind == kindBytes && s.File == ""
 	return p.resolve(root)
 }
+
+// An unknownTypeError has a name that no type has.
+type unknownTypeError struct{ use *node }
+
+func (e unknownTypeError) Error() string { return "unknown type " + quote(e.use.name.name) }
 
 // resolve replaces names by their definitions, in n and in all types that it uses.
 func (p *parser) resolve(n *node) (*node, error) {
@@ -63,7 +71,7 @@ func (p *parser) resolve(n *node) (*node, error) {
 			if name := child.name; child.kind == kindName {
 				// Like Java, fall back to a type that has no namespace.
 				if child = cmp.Or(p.named[qualify(name.space, name.name)], p.named[qualify("", name.name)]); child == nil {
-					return nil, fmt.Errorf("unknown type %s", quote(name.name))
+					return nil, unknownTypeError{queue[0].children[i]}
 				}
 				queue[0].children[i] = child
 			}
@@ -101,10 +109,13 @@ func (p *parser) parseType(v any, space string) (*node, error) {
 		if k, ok := primitive(v); ok {
 			return &node{kind: k, nullable: k == kindNull}, nil
 		}
-		return &node{kind: kindName, name: fullName{space, v}}, nil
+		use := &node{kind: kindName, name: fullName{space, v}}
+		p.locations.add(use)
+		return use, nil
 	case []any:
 		return p.parseUnion(v, space)
 	case map[string]any:
+		p.locations.enter(v)
 		n, err := p.parseObject(v, space)
 		if err == nil && n.logical.form == formNone {
 			if n.logical = parseLogical(n, v); n.logical.form != formNone {

@@ -17,7 +17,11 @@ func (p *parser) parseNamed(object map[string]any, space string) (*node, error) 
 	} else if len(full.space) > maxNamespace {
 		return nil, fmt.Errorf("a namespace is longer than %d bytes", maxNamespace)
 	}
+	if p.locations.redefines(p.named[full]) {
+		return nil, fmt.Errorf("type %s is defined twice; give only its name the second time", quote(name))
+	}
 	p.named[full], n.name = n, full
+	p.locations.add(n)
 	switch object["type"] {
 	case "enum":
 		return n, p.parseEnum(n, name, object["symbols"])
@@ -58,6 +62,7 @@ func (p *parser) parseRecord(n *node, record fullName, v any) error {
 	seen := map[string]bool{}
 	for _, v := range fields {
 		field, _ := v.(map[string]any)
+		p.locations.enter(field)
 		name, ok := field["name"].(string)
 		if !ok {
 			return fmt.Errorf("record %s has a field without a name", quote(record.name))

@@ -15,6 +15,9 @@ const nameOne = `name one in "message" of "valueSchema" or "keySchema" in write.
 // whose other fields an edit, an older schema or the standard JSON mapping has left out.
 func (b *builder) choose(v *input.Value, name string) (*plan, error) {
 	d := b.decoder
+	if d.only != nil {
+		return d.only, nil
+	}
 	if name != "" {
 		return d.findOwn(name, false)
 	} else if len(d.top) == 1 {

@@ -104,18 +104,20 @@ func (f sourceFiles) FindFileByPath(path string) (protocompile.SearchResult, err
 	}
 	file.Name = &path
 	if f.lenient {
-		f.dropMissingImports(file)
+		dropImports(file, f.lacks)
 		err = protorange.Range(file.ProtoReflect(), dropCustomOptions)
 	}
 	return protocompile.SearchResult{Proto: file}, err
 }
 
-func (f sourceFiles) dropMissingImports(file *pb.FileDescriptorProto) {
+func (f sourceFiles) lacks(path string) bool {
+	_, found := f.text(path)
+	return !found && !isStandard(path)
+}
+
+func dropImports(file *pb.FileDescriptorProto, isMissing func(path string) bool) {
 	public := publicImports(file)
-	file.Dependency = slices.DeleteFunc(file.Dependency, func(path string) bool {
-		_, found := f.text(path)
-		return !found && !isStandard(path)
-	})
+	file.Dependency = slices.DeleteFunc(file.Dependency, isMissing)
 	file.PublicDependency = nil
 	file.WeakDependency = nil
 	for i, path := range file.Dependency {

@@ -16,7 +16,7 @@ type encoder struct{ decoder *decoder }
 func CompileEncoder(s *schema.Schema) (schema.Encoder, error) {
 	l := newLoader(s.References)
 	l.notes = newNotes()
-	d, err := l.compile(s.Text)
+	d, err := l.compile(s)
 	if err != nil {
 		return nil, err
 	} else if len(d.own) == 0 {
@@ -25,7 +25,9 @@ func CompileEncoder(s *schema.Schema) (schema.Encoder, error) {
 	for _, p := range d.plans {
 		p.addRules(l.notes)
 	}
-	setIndexes(d.top, nil, 0)
+	if d.only == nil {
+		setIndexes(d.top, nil, 0)
+	}
 	return encoder{d}, nil
 }
 
@@ -34,7 +36,11 @@ func (e encoder) Memory() int64 { return e.decoder.Memory() * 5 / 4 }
 
 // IsString implements schema.StringTeller.
 func (e encoder) IsString() bool {
-	return len(e.decoder.top) == 1 && e.decoder.top[0].name() == "google.protobuf.StringValue"
+	only := e.decoder.only
+	if only == nil && len(e.decoder.top) == 1 {
+		only = e.decoder.top[0]
+	}
+	return only != nil && only.name() == "google.protobuf.StringValue"
 }
 
 // Encode implements schema.Encoder. It appends the message indexes, and then the message. If it fails, it returns dst.

@@ -16,6 +16,10 @@ import (
 // Serializers disagree about the indexes of nested messages. Java's count those in the schema's text, and Python's also
 // the entry of each map field. The second count is used if only its message fits.
 func (r *renderer) readPayload(payload schema.Payload) (*plan, message, error) {
+	if r.only != nil {
+		m, err := r.readAnew(r.only, payload.Data)
+		return r.only, m, err
+	}
 	if v := r.w.Variant; v != nil && v.Message != "" {
 		return r.readNamed(v.Message, payload.Data)
 	}

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"klogfs/internal/schema"
 )
 
 // Limits of a schema with its references. The libraries need memory for each token, and stack for each level.
@@ -64,6 +66,18 @@ func (p *parser) parseDescriptor(b []byte) (*descriptorpb.FileDescriptorProto, e
 }
 
 func (p *parser) parseText(text string) (*descriptorpb.FileDescriptorProto, error) {
+	result, err := p.parseSource(schema.Source{Text: text}, false)
+	if err != nil {
+		return nil, err
+	}
+	file := result.FileDescriptorProto()
+	p.findEntries(protoreflect.FullName(file.GetPackage()), file.MessageType)
+	return file, nil
+}
+
+// parseSource parses a text. If it is strict, it refuses what protoc refuses in a single file.
+func (p *parser) parseSource(source schema.Source, strict bool) (protoparser.Result, error) {
+	text := source.Text
 	if err := p.measure(text); err != nil {
 		return nil, err
 	}
@@ -72,20 +86,15 @@ func (p *parser) parseText(text string) (*descriptorpb.FileDescriptorProto, erro
 		text = string([]rune(text))
 	}
 	handler := reporter.NewHandler(nil)
-	tree, err := protoparser.Parse("", strings.NewReader(text), handler)
+	tree, err := protoparser.Parse(source.Path, strings.NewReader(text), handler)
 	if err != nil {
 		return nil, withLine(err)
 	}
 	if err := checkFieldNames(tree); err != nil {
 		return nil, err
 	}
-	result, err := protoparser.ResultFromAST(tree, false, handler)
-	if err != nil {
-		return nil, withLine(err)
-	}
-	file := result.FileDescriptorProto()
-	p.findEntries(protoreflect.FullName(file.GetPackage()), file.MessageType)
-	return file, nil
+	result, err := protoparser.ResultFromAST(tree, strict, handler)
+	return result, withLine(err)
 }
 
 // checkFieldNames finds optional fields with the same name, for which ResultFromAST would take cubic time.

@@ -21,6 +21,7 @@ type decoder struct {
 	enums       map[protoreflect.FullName]enum
 	own         []*plan            // the messages that a payload can be, each before those within it
 	byShortName map[string][]*plan // of own
+	only        *plan              // nil unless the schema names the message; then payloads have no indexes
 }
 
 // A plan has what is known about a message type before a payload is read.

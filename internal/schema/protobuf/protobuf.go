@@ -22,16 +22,16 @@ import (
 // Compile returns a decoder for the messages of a schema. The schema and each reference is either the text of a .proto
 // file, or a FileDescriptorProto in base64.
 func Compile(s *schema.Schema) (schema.Decoder, error) {
-	d, err := newLoader(s.References).compile(s.Text)
+	d, err := newLoader(s.References).compile(s)
 	if err != nil {
 		return nil, err
 	}
 	return d, nil
 }
 
-func (l *loader) compile(text string) (_ *decoder, err error) {
+func (l *loader) compile(s *schema.Schema) (_ *decoder, err error) {
 	defer finish(&err)
-	if err := l.load(rootPath, text); err != nil {
+	if err := l.load(rootPath, s.Text); err != nil {
 		return nil, err
 	}
 	own, err := l.ownFile()
@@ -48,7 +48,10 @@ func (l *loader) compile(text string) (_ *decoder, err error) {
 		p.written = slices.DeleteFunc(slices.Clone(p.nested), func(n *plan) bool { return l.unwritten[n.desc.FullName()] })
 	}
 	d.listOwn(d.top)
-	return d, nil
+	if s.Message != "" {
+		d.only, err = d.findOwn("."+s.Message, false)
+	}
+	return d, err
 }
 
 // Memory implements schema.Decoder.

@@ -100,6 +100,7 @@ func (r *renderer) unknown(values []value) {
 		all = append(all, r.bytes(v)...)
 	}
 	r.comma()
+	r.w.HasUnknown = true
 	r.w.Raw(`"@unknown":`)
 	r.w.Bytes(all)
 }

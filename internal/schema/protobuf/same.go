@@ -11,11 +11,11 @@ import (
 // Same reports whether two schemas give all payloads the same meaning. Comments, options and the order of fields don't count,
 // and a text equals its descriptor. The order of messages does count, because payloads name them by their indexes.
 func Same(a, b *schema.Schema) (bool, error) {
-	x, err := newLoader(a.References).compile(a.Text)
+	x, err := newLoader(a.References).compile(a)
 	if err != nil {
 		return false, err
 	}
-	y, err := newLoader(b.References).compile(b.Text)
+	y, err := newLoader(b.References).compile(b)
 	if err != nil {
 		return false, err
 	}

@@ -23,7 +23,9 @@ const (
 
 // An answer is a schema, or the reason why it is missing.
 type answer struct {
+	// id is zero for a schema from a file. name stands for either in messages.
 	id     schema.ID
+	name   string
 	schema *schema.Schema
 	err    error
 	// sum is a checksum of the schema or the error.
@@ -31,11 +33,12 @@ type answer struct {
 
 	decoder shortcut[schema.Decoder]
 	encoder shortcut[schema.Encoder]
-	logged  atomic.Bool
+	// These are set after a warning: of a record that isn't decoded, and of one with unknown fields.
+	logged, loggedUnknown atomic.Bool
 }
 
 func newAnswer(id schema.ID, s *schema.Schema, err error) *answer {
-	a := &answer{id: id, schema: s}
+	a := &answer{id: id, name: id.String(), schema: s}
 	if err != nil {
 		a.err = fmt.Errorf("schema %s: %w", id, err)
 		a.sum = shortSum(sha256.Sum256([]byte(err.Error())))
@@ -50,6 +53,7 @@ func shortSum(sum [sha256.Size]byte) string { return hex.EncodeToString(sum[:16]
 // answers holds an edition's answers for keys, or those for values.
 type answers struct {
 	e    *edition
+	file *answer                // nil unless the user has named a file for them
 	last atomic.Pointer[answer] // what get has returned last
 	// missing is how many of them are errors.
 	missing     atomic.Int32

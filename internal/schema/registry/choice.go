@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
@@ -18,6 +17,8 @@ type Choice struct {
 	ID      schema.ID
 	Subject string
 	simple  serde.Type
+	// file only tells that the schema was from a file. The user must name it again, because a line can't be trusted with a path.
+	file string
 
 	schema.Variant
 	window serde.Window
@@ -49,6 +50,9 @@ func (c *Choice) parse(v *value.Value) (err error) {
 	if c.ID != (schema.ID{}) && c.Subject != "" || c.hasSchema() && c.simple != "" {
 		return errors.New(`give only one of "id", "subject" and "type"`)
 	}
+	if c.file != "" && (c.hasSchema() || c.simple != "") {
+		return errors.New(`remove "file" to give "id", "subject" or "type"`)
+	}
 	return nil
 }
 
@@ -66,12 +70,14 @@ func (c *Choice) parseMember(v *value.Value) error {
 		c.AvroJSON = true
 	case name == "encoding":
 		return v.Expected(`"avro-json"`)
-	case name != "subject" && name != "message" && name != "type" && name != "window":
-		return errors.New("unknown field; fields are id, subject, message, branches, encoding, type and window")
+	case name != "subject" && name != "file" && name != "message" && name != "type" && name != "window":
+		return errors.New("unknown field; fields are id, subject, file, message, branches, encoding, type and window")
 	case v.Kind != value.String:
 		return v.Expected("a string")
 	case name == "subject":
 		c.Subject = string(v.Text)
+	case name == "file":
+		c.file = string(v.Text)
 	case name == "message":
 		c.Message = string(v.Text)
 	case name == "type":
@@ -97,12 +103,18 @@ func (c *Choice) parseBranches(v *value.Value) error {
 }
 
 // appendChoice appends the members for a decoded payload, each before a comma.
-func appendChoice(dst []byte, id schema.ID, v *schema.Variant) []byte {
-	w := schema.Writer{B: append(dst, `"id":`...)}
-	if id.Number > 0 && !id.Global {
-		w.B = strconv.AppendInt(w.B, int64(id.Number), 10)
-	} else {
-		w.String(id.String())
+func appendChoice(dst []byte, a *answer, v *schema.Variant) []byte {
+	w := schema.Writer{B: dst}
+	switch {
+	case a.schema.File != "":
+		w.Raw(`"file":`)
+		w.String(a.schema.File)
+	case a.id.Number > 0 && !a.id.Global:
+		w.Raw(`"id":`)
+		w.Raw(a.name)
+	default:
+		w.Raw(`"id":`)
+		w.String(a.name)
 	}
 	if v.Message != "" {
 		w.Raw(`,"message":`)

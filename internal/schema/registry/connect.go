@@ -1,14 +1,11 @@
 package registry
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
-	"klogfs/internal/schema/value"
 	"klogfs/logstore/format"
 )
 
@@ -75,40 +72,7 @@ func (e *Encoder) withConnectAdvice(err error, c *Choice) error {
 }
 
 // connectDisagrees is like disagrees, for a side that is an envelope.
-func (e *Encoder) connectDisagrees(s *side, data, decoded []byte) (differs bool) {
-	name := []byte(`"` + s.name + `":`)
-	member, _ := e.r.decoders.decodeConnect(name, data, nil) // a record that can't be decoded is copied all the same
-	payload := member[len(name):]
-	if len(payload) == 0 || bytes.Contains(decoded, append(member, ',')) {
-		return false
-	}
-	_ = withParsed(decoded, func(v *value.Value) error { // if that fails, nothing is known
-		return withParsed(payload, func(stored *value.Value) error {
-			differs = v.Member(s.name) != nil && !isSameJSON(v.Member(s.name), stored)
-			return nil
-		})
-	})
-	return differs
-}
-
-// isSameJSON ignores what jq changes: the spelling of numbers and strings, and the order of members.
-func isSameJSON(a, b *value.Value) bool {
-	switch {
-	case a.Kind != b.Kind || len(a.Children) != len(b.Children):
-		return false
-	case a.Kind == value.Number && (bytes.ContainsAny(a.Text, ".eE") || bytes.ContainsAny(b.Text, ".eE")):
-		x, _ := strconv.ParseFloat(string(a.Text), 64) // one that is too large is an infinity
-		y, _ := strconv.ParseFloat(string(b.Text), 64)
-		return x == y
-	case a.Kind != value.Array && a.Kind != value.Object:
-		return bytes.Equal(a.Text, b.Text)
-	}
-	a.SortMembers()
-	b.SortMembers()
-	for i := range a.Children {
-		if !bytes.Equal(a.Children[i].Name, b.Children[i].Name) || !isSameJSON(&a.Children[i], &b.Children[i]) {
-			return false
-		}
-	}
-	return true
+func (e *Encoder) connectDisagrees(s *side, data, decoded []byte) bool {
+	payload, _ := e.r.decoders.decodeConnect(nil, data, nil) // a record that can't be decoded is copied all the same
+	return textDisagrees(s, payload, decoded)
 }

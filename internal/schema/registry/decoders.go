@@ -53,6 +53,8 @@ type payload struct {
 	// about and marks are as in a field.
 	about *[]byte
 	marks *schema.Marks
+	// hasUnknown is set by decode, as in a schema.Writer.
+	hasUnknown bool
 }
 
 // decode appends a payload as JSON. If it fails, it returns dst without changes.
@@ -63,9 +65,9 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	c := d.of(a, &a.decoder)
 	switch size := len(p.Data); {
 	case c.err != nil:
-		return dst, fmt.Errorf("schema %s can't be used: %w", a.id, c.err)
+		return dst, fmt.Errorf("schema %s can't be used: %w", a.name, c.err)
 	case size > schema.MaxPayload:
-		return dst, fmt.Errorf("can't be decoded with schema %s: it has more than %d MiB", a.id, schema.MaxPayload>>20)
+		return dst, fmt.Errorf("can't be decoded with schema %s: it has more than %d MiB", a.name, schema.MaxPayload>>20)
 	case size > largePayload:
 		d.large <- struct{}{}
 		defer func() { <-d.large }()
@@ -83,15 +85,16 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 		err = w.Err()
 	}
 	if err == nil && p.about != nil {
-		*p.about = appendChoice(*p.about, a.id, w.Variant)
+		*p.about = appendChoice(*p.about, a, w.Variant)
 	}
+	p.hasUnknown = w.HasUnknown
 	text := w.B
 	w.B = nil
 	w.Marks = nil
 	writers.Put(w)
 	if err != nil {
 		p.marks.DropFrom(len(dst))
-		return dst, fmt.Errorf("can't be decoded with schema %s: %w", a.id, err)
+		return dst, fmt.Errorf("can't be decoded with schema %s: %w", a.name, err)
 	}
 	return text, nil
 }

@@ -52,6 +52,8 @@ func (all *editions) newEdition(number uint64) *edition {
 	e := &edition{r: all.r, tp: all.tp, number: number, serde: all.r.opts.Serdes.For(all.tp.Topic)}
 	e.keys.e, e.keys.mostMissing = e, mostMissingKeys
 	e.values.e, e.values.mostMissing = e, mostMissingValues
+	e.keys.file = all.r.files[e.serde.KeyFile]
+	e.values.file = all.r.files[e.serde.ValueFile]
 	return e
 }
 
@@ -71,4 +73,4 @@ type edition struct {
 func (e *edition) Edition() uint64 { return e.number }
 
 // InUse implements format.Schemas. An envelope has its schema in itself.
-func (e *edition) InUse() bool { return e.inUse.Load() || e.serde.ConnectJSON }
+func (e *edition) InUse() bool { return e.inUse.Load() || e.serde.ConnectJSON || e.hasFile() }

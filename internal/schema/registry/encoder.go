@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
@@ -29,6 +30,9 @@ type Encoder struct {
 	wait func(lookUp func()) error
 	// nullWarning is for the first key that is the string "null".
 	nullWarning sync.Once
+	// checkTopic is nil, or as in CheckTopicWith. takesJSON is set once the topic is known to take plain JSON.
+	checkTopic func() error
+	takesJSON  atomic.Bool
 }
 
 // NewEncoder returns an encoder for the topic of a partition.
@@ -82,7 +86,7 @@ func (e *Encoder) EncodeValue(buf []byte, r *format.ProducerRecord, line []byte)
 		}
 	}
 	err = withParsed(line, func(v *value.Value) (err error) {
-		if r.Value = undecoded(v); r.Value == nil {
+		if r.Value = e.undecoded(v); r.Value == nil {
 			buf, r.Value, err = e.encode(buf, r, valueSide, v, Choice{})
 		}
 		return err
@@ -91,12 +95,16 @@ func (e *Encoder) EncodeValue(buf []byte, r *format.ProducerRecord, line []byte)
 }
 
 // undecoded returns the bytes of a line that decoded.jsonl has for a value that it can't decode, or nil.
-func undecoded(v *value.Value) []byte {
+func (e *Encoder) undecoded(v *value.Value) []byte {
 	raw, cause := v.Member("base64"), v.Member("error")
 	if raw == nil || cause == nil || cause.Kind != value.String || len(v.Children) != 2 {
 		return nil
 	}
-	if data, err := raw.AppendBytes(nil); err == nil && schema.SplitWith(data, nil, new(schema.Payload)) != nil {
+	data, err := raw.AppendBytes([]byte{})
+	if err != nil {
+		return nil
+	}
+	if schema.SplitWith(data, nil, new(schema.Payload)) != nil || e.isErrorOfFile(cause.Text) {
 		return data
 	}
 	return nil
@@ -188,9 +196,12 @@ func (e *Encoder) encodeMember(buf []byte, r *format.ProducerRecord, s *side, de
 			return buf, nil, fmt.Errorf("decoded.%s: %w", s.about, err)
 		}
 	}
-	if c.simple == serde.JSON && e.chosen(s).hasSchema() { // it was text without a schema, such as the key 1001
+	switch {
+	case c.simple == serde.JSON && e.chosen(s).hasSchema(): // it was text without a schema, such as the key 1001
 		buf, data, err = e.encodeBytes(buf, r, s, v.Raw)
-	} else {
+	case s == valueSide && e.mayBePlainJSON(r, v, c):
+		buf, data, err = e.encodeOrCopy(buf, r, v)
+	default:
 		buf, data, err = e.encode(buf, r, s, v, c)
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strconv"
 	"sync"
 
 	"klogfs/internal/schema"
@@ -35,6 +36,12 @@ func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []b
 	}
 	if hasSimpleType(about) {
 		return e.simpleDisagrees(r, s, data, decoded)
+	}
+	if e.fileOf(s) != nil && bytes.Contains(about, []byte(`"file"`)) {
+		return e.fileDisagrees(s, data, decoded)
+	}
+	if s == valueSide && isPlainJSON(r, data, about) {
+		return textDisagrees(s, data, decoded)
 	}
 	buf := texts.Get().(*[maxPooledText]byte)
 	defer texts.Put(buf)
@@ -123,4 +130,40 @@ func (e *Encoder) answerOf(from *answers, id schema.ID) (*answer, error) {
 		return a, nil
 	}
 	return e.await(func() (*answer, error) { return from.get(id), nil })
+}
+
+// textDisagrees reports whether the field "decoded" has other JSON for a side than a payload, which may be empty.
+func textDisagrees(s *side, payload, decoded []byte) (differs bool) {
+	if len(payload) == 0 || bytes.Contains(decoded, slices.Concat([]byte(`"`+s.name+`":`), payload, []byte(","))) {
+		return false
+	}
+	_ = withParsed(decoded, func(v *value.Value) error { // if that fails, nothing is known
+		return withParsed(payload, func(stored *value.Value) error {
+			differs = v.Member(s.name) != nil && !isSameJSON(v.Member(s.name), stored)
+			return nil
+		})
+	})
+	return differs
+}
+
+// isSameJSON ignores what jq changes: the spelling of numbers and strings, and the order of members.
+func isSameJSON(a, b *value.Value) bool {
+	switch {
+	case a.Kind != b.Kind || len(a.Children) != len(b.Children):
+		return false
+	case a.Kind == value.Number && (bytes.ContainsAny(a.Text, ".eE") || bytes.ContainsAny(b.Text, ".eE")):
+		x, _ := strconv.ParseFloat(string(a.Text), 64) // one that is too large is an infinity
+		y, _ := strconv.ParseFloat(string(b.Text), 64)
+		return x == y
+	case a.Kind != value.Array && a.Kind != value.Object:
+		return bytes.Equal(a.Text, b.Text)
+	}
+	a.SortMembers()
+	b.SortMembers()
+	for i := range a.Children {
+		if !bytes.Equal(a.Children[i].Name, b.Children[i].Name) || !isSameJSON(&a.Children[i], &b.Children[i]) {
+			return false
+		}
+	}
+	return true
 }

@@ -17,7 +17,7 @@ import (
 // encode appends a key or value to buf, and also returns the part that it has appended. null is a tombstone, or no key,
 // unless the line names a schema that has such a value.
 func (e *Encoder) encode(buf []byte, r *format.ProducerRecord, s *side, v *value.Value, c Choice) (_, data []byte, err error) {
-	if v.Kind == value.Null && !c.hasSchema() && c.simple != serde.JSON && c.simple != serde.ConnectJSON {
+	if v.Kind == value.Null && !c.hasSchema() && c.file == "" && c.simple != serde.JSON && c.simple != serde.ConnectJSON {
 		return buf, nil, nil
 	}
 	c = e.complete(c, s)
@@ -51,14 +51,15 @@ func (e *Encoder) complete(c Choice, s *side) Choice {
 	if s == keySide {
 		number = e.serde.Key
 	}
-	if s == keySide && c.simple == "" && !c.hasSchema() { // else the line says all
+	if s == keySide && c.simple == "" && c.file == "" && !c.hasSchema() { // else the line says all
 		c.window = cmp.Or(c.window, e.serde.Window)
 	}
 	c.Message = cmp.Or(own.Message, c.Message)
 	c.AvroJSON = c.AvroJSON || own.AvroJSON
 	if own.hasSchema() {
 		c.ID, c.Subject, c.simple = own.ID, own.Subject, ""
-	} else if !c.hasSchema() {
+		c.file = ""
+	} else if !c.hasSchema() && c.file == "" {
 		c.simple = cmp.Or(c.simple, number)
 	}
 	return c
@@ -76,22 +77,15 @@ func (e *Encoder) appendWithSchema(buf []byte, r *format.ProducerRecord, s *side
 	} else if a == nil {
 		return e.appendPlain(buf, v)
 	}
-	compiled := e.r.encoders.of(a, &a.encoder)
-	if compiled.err != nil {
-		return buf, fmt.Errorf("%w: schema %s can't be used: %w", format.ErrNoSchema, a.id, compiled.err)
-	}
-	if len(v.Raw) > largePayload { // an encoder decodes its result, to check the limits
-		e.r.decoders.large <- struct{}{}
-		defer func() { <-e.r.decoders.large }()
+	if a.schema.File != "" {
+		return e.appendByFile(buf, r, s, v, c.Variant)
 	}
 	start := len(buf)
 	buf = a.id.AppendWire(buf)
 	begun := len(buf)
-	if buf, err = compiled.result.Encode(buf, v, c.Variant); err == nil && len(buf)-begun > schema.MaxPayload {
-		err = fmt.Errorf("it has more than %d MiB", schema.MaxPayload>>20)
-	}
+	buf, err = e.appendPayload(buf, a, v, c.Variant)
 	if err != nil {
-		return buf, fmt.Errorf("doesn't fit schema %s: %w", a.id, err)
+		return buf, err
 	}
 	if i := lastHeader(r.Headers, s.header); i >= 0 {
 		if a.schema.Type == schema.Protobuf {
@@ -99,6 +93,27 @@ func (e *Encoder) appendWithSchema(buf []byte, r *format.ProducerRecord, s *side
 		}
 		r.Headers[i].Value = slices.Clone(buf[start:begun])
 		buf = slices.Delete(buf, start, begun)
+	}
+	return buf, nil
+}
+
+// appendPayload appends a value without an ID.
+func (e *Encoder) appendPayload(buf []byte, a *answer, v *value.Value, variant schema.Variant) ([]byte, error) {
+	compiled := e.r.encoders.of(a, &a.encoder)
+	if compiled.err != nil {
+		return buf, fmt.Errorf("%w: schema %s can't be used: %w", format.ErrNoSchema, a.name, compiled.err)
+	}
+	if len(v.Raw) > largePayload { // an encoder decodes its result, to check the limits
+		e.r.decoders.large <- struct{}{}
+		defer func() { <-e.r.decoders.large }()
+	}
+	start := len(buf)
+	buf, err := compiled.result.Encode(buf, v, variant)
+	if err == nil && len(buf)-start > schema.MaxPayload {
+		err = fmt.Errorf("it has more than %d MiB", schema.MaxPayload>>20)
+	}
+	if err != nil {
+		return buf, fmt.Errorf("doesn't fit schema %s: %w", a.name, err)
 	}
 	return buf, nil
 }

@@ -21,6 +21,12 @@ type schemaName struct {
 
 // find returns the schema for a key or value. If the topic has none for its keys, it returns nil for one that may be plain.
 func (e *Encoder) find(s *side, c *Choice, mayBePlain bool) (*answer, error) {
+	if file := e.fileOf(s); file != nil && !c.hasSchema() {
+		return file, nil
+	}
+	if c.file != "" {
+		return nil, c.lacksFile(s, e.tp.Topic)
+	}
 	name := schemaName{s, c.ID, c.Subject}
 	mayLack := s == keySide && !c.hasSchema() && mayBePlain
 	if known, ok := e.schemas.Load(name); ok && (known.(*answer) != nil || mayLack) {
@@ -67,7 +73,7 @@ func (e *Encoder) latest(name schemaName, mayLack bool) (int32, error) {
 	case found.ID == 0 && mayLack:
 		return 0, nil
 	case found.NoRegistry != "":
-		return 0, fmt.Errorf("subject %.100q: %s", subject, found.NoRegistry)
+		return 0, noSubjectError(fmt.Sprintf("subject %.100q: %s", subject, found.NoRegistry))
 	case found.ID == 0:
 		return 0, missingSubject(subject, name.side, found.Candidates)
 	case found.NotForKeys && name.side == keySide, found.NotForValues && name.side == valueSide:
@@ -77,6 +83,11 @@ func (e *Encoder) latest(name schemaName, mayLack bool) (int32, error) {
 	}
 }
 
+// A noSubjectError says that a subject is known to be missing.
+type noSubjectError string
+
+func (e noSubjectError) Error() string { return string(e) }
+
 func missingSubject(subject string, s *side, candidates []string) error {
 	text := fmt.Sprintf("the registry has no subject %.100q; register it, name another one with --%s-schema or in decoded.%s, or write the %[2]s as plain text",
 		subject, s.name, s.about)
@@ -84,7 +95,7 @@ func missingSubject(subject string, s *side, candidates []string) error {
 	for _, name := range candidates {
 		text, before = text+fmt.Sprintf("%s%.100q", before, name), ", "
 	}
-	return errors.New(text)
+	return noSubjectError(text)
 }
 
 func compileEncoder(s *schema.Schema) (schema.Encoder, error) {

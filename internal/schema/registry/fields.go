@@ -33,7 +33,7 @@ type field struct {
 // HasID implements format.Schemas. With options, any record may have something to decode.
 func (e *edition) HasID(r *batch.Record) bool {
 	o := &e.serde
-	return schema.HasID(r) || o.Key != "" || o.Value != "" || o.Window != "" || o.Apicurio != "" || o.ConnectJSON
+	return schema.HasID(r) || o.Key != "" || o.Value != "" || o.Window != "" || o.Apicurio != "" || o.ConnectJSON || e.hasFile()
 }
 
 // AppendKey implements format.Schemas.
@@ -97,7 +97,7 @@ func (e *edition) appendWindowed(dst []byte, f *field, window []byte) ([]byte, e
 	return append(w.B, '}'), nil
 }
 
-// appendField appends the JSON of a field. It appends nothing if that is no number of the given type, has no ID, and is
+// appendField appends the JSON of a field. It appends nothing if that is no number of the given type, has no schema, and is
 // no envelope.
 func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.Type) ([]byte, error) {
 	if number.Fits(f.data) {
@@ -107,6 +107,9 @@ func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.
 		return w.B, nil
 	}
 	p := payload{debezium: e.serde.Debezium, about: f.about, marks: f.marks}
+	if from.file != nil && f.data != nil && !f.hasIDHeader() {
+		return e.appendByFile(dst, f, from, &p)
+	}
 	a := e.locate(f, from, &p)
 	if a == nil {
 		return e.appendConnect(dst, f)

@@ -38,6 +38,8 @@ type Options struct {
 	Latest SubjectFinder
 	// Serdes say which topics have data of other serializers than Confluent's.
 	Serdes serde.Rules
+	// Files has the schema for each of Serdes.Files.
+	Files map[string]*schema.Schema
 	// Patience is how long a reader waits for the topic. 0 means no limit.
 	Patience time.Duration
 }
@@ -56,19 +58,21 @@ type Registry struct {
 	cancel context.CancelFunc
 
 	topic    topic
+	files    map[string]*answer
 	asked    *asked
 	decoders *decoders
 	encoders compiler[schema.Encoder]
 
 	mu sync.Mutex
 	// These have the schemas that were logged because they are missing, and because a record didn't fit.
-	missing, unfit map[schema.ID]bool
+	missing, unfit map[string]bool
 }
 
 // New returns a registry. It reads nothing before a record needs a schema.
 func New(opts Options) *Registry {
 	r := &Registry{opts: opts, asked: newAsked(opts.Finders), decoders: newDecoders(), encoders: newCompiler(compileEncoder)}
-	r.missing, r.unfit = map[schema.ID]bool{}, map[schema.ID]bool{}
+	r.missing, r.unfit = map[string]bool{}, map[string]bool{}
+	r.files = fileAnswers(opts.Files)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.topic.init(opts.Topic, opts.Log)
 	return r
@@ -162,10 +166,11 @@ func (r *Registry) warn(a *answer, tp logstore.TopicPartition, offset int64, cau
 	if a.err != nil {
 		logged = r.missing
 	}
-	if logged[a.id] || len(logged) == mostLogged {
+	if logged[a.name] || len(logged) == mostLogged {
 		return
 	}
-	if logged[a.id] = true; len(logged) == mostLogged {
+	logged[a.name] = true
+	if len(logged) == mostLogged {
 		cause = fmt.Errorf("%w; further schemas are not logged", cause)
 	}
 	r.opts.Log.Warn("records not decoded", slog.String("partition", tp.String()), slog.Int64("offset", offset), slog.Any("cause", cause))

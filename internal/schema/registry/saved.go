@@ -18,6 +18,8 @@ type saved struct {
 	Keys    savedAnswers  `json:"keys,omitzero"`
 	Values  savedAnswers  `json:"values,omitzero"`
 	Serde   serde.Options `json:"serde,omitzero"`
+	// Files has the checksums of the schemas that Serde names.
+	Files string `json:"files,omitzero"`
 }
 
 type savedAnswers struct {
@@ -38,7 +40,7 @@ var program = sync.OnceValue(func() string {
 
 // Save implements format.Schemas.
 func (e *edition) Save() string {
-	s := saved{Keys: e.keys.save(), Values: e.values.save(), Serde: e.serde}
+	s := saved{Keys: e.keys.save(), Values: e.values.save(), Serde: e.serde, Files: e.fileSums()}
 	if e.inUse.Load() || s.hasMissing() || e.serde != (serde.Options{}) {
 		s.Program = program()
 	}
@@ -49,15 +51,17 @@ func (e *edition) Save() string {
 // Confirm implements format.Schemas. It asks for each schema, so that the answers can't change later.
 func (e *edition) Confirm(answers string) bool {
 	var s saved
-	return json.Unmarshal([]byte(answers), &s) == nil && s.Serde == e.serde && (s.Program == "" && !s.hasMissing() || s.Program == program()) &&
+	return json.Unmarshal([]byte(answers), &s) == nil && e.hasOptionsOf(&s) && (s.Program == "" && !s.hasMissing() || s.Program == program()) &&
 		e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
 }
 
 // Matches is like Confirm, but also accepts the answers of another release. An upgrade must not give views new inode numbers.
 func (e *edition) Matches(answers string) bool {
 	var s saved
-	return json.Unmarshal([]byte(answers), &s) == nil && s.Serde == e.serde && e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
+	return json.Unmarshal([]byte(answers), &s) == nil && e.hasOptionsOf(&s) && e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
 }
+
+func (e *edition) hasOptionsOf(s *saved) bool { return s.Serde == e.serde && s.Files == e.fileSums() }
 
 func (all *answers) save() (s savedAnswers) {
 	all.mu.RLock()

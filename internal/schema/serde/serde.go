@@ -1,10 +1,11 @@
-// Package serde reads what serializers other than Confluent's write: numbers, the windows of Kafka Streams, and Apicurio's
-// IDs. Nothing in these bytes says what they are, so the user must say which topics have them.
+// Package serde reads what serializers other than Confluent's write: numbers, the windows of Kafka Streams, Apicurio's IDs,
+// and plain Avro or Protobuf. Nothing in these bytes says what they are, so the user must say which topics have them.
 package serde
 
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -15,23 +16,29 @@ type Options struct {
 	Value    Type     `json:"value,omitzero"`
 	Window   Window   `json:"window,omitzero"`
 	Apicurio Apicurio `json:"apicurio,omitzero"`
+	// KeyFile and ValueFile are empty, or name the schema of data without a registry's header, as FILE or FILE:TYPE.
+	KeyFile   string `json:"keyFile,omitzero"`
+	ValueFile string `json:"valueFile,omitzero"`
 	// Debezium makes Debezium's dates, times and decimals look like those of Avro.
 	Debezium bool `json:"debezium,omitzero"`
 	// ConnectJSON shows the payload of keys and values that have Kafka Connect's schema around it.
 	ConnectJSON bool `json:"connectJSON,omitzero"`
 }
 
+func (o *Options) setKey(number Type, file string)   { o.Key, o.KeyFile = number, file }
+func (o *Options) setValue(number Type, file string) { o.Value, o.ValueFile = number, file }
+
 var settings = []struct {
 	name string
 	set  func(*Options)
 }{
 	{"debezium", func(o *Options) { o.Debezium = true }},
-	{"int-keys", func(o *Options) { o.Key = Int }},
-	{"long-keys", func(o *Options) { o.Key = Long }},
-	{"double-keys", func(o *Options) { o.Key = Double }},
-	{"int-values", func(o *Options) { o.Value = Int }},
-	{"long-values", func(o *Options) { o.Value = Long }},
-	{"double-values", func(o *Options) { o.Value = Double }},
+	{"int-keys", func(o *Options) { o.setKey(Int, "") }},
+	{"long-keys", func(o *Options) { o.setKey(Long, "") }},
+	{"double-keys", func(o *Options) { o.setKey(Double, "") }},
+	{"int-values", func(o *Options) { o.setValue(Int, "") }},
+	{"long-values", func(o *Options) { o.setValue(Long, "") }},
+	{"double-values", func(o *Options) { o.setValue(Double, "") }},
 	{"windowed-keys", func(o *Options) { o.Window = TimeWindow }},
 	{"session-keys", func(o *Options) { o.Window = SessionWindow }},
 	{"window-store-keys", func(o *Options) { o.Window = StoreWindow }},
@@ -54,9 +61,10 @@ type Rules []rule
 type rule struct {
 	topics string
 	set    func(*Options)
+	file   string
 }
 
-// Add adds the rules of a text such as debezium, or counts-*=windowed-keys,long-values.
+// Add adds the rules of a text such as debezium, counts-*=windowed-keys,long-values, or orders=key:id.avsc,shop.proto:shop.Order.
 func (all *Rules) Add(text string) error {
 	topics, names, ok := strings.Cut(text, "=")
 	if topics = strings.TrimSpace(topics); !ok {
@@ -66,17 +74,48 @@ func (all *Rules) Add(text string) error {
 		return fmt.Errorf("%q is neither a topic nor a pattern such as 'orders-*'", topics)
 	}
 	for name := range strings.SplitSeq(names, ",") {
-		known := len(*all)
-		for _, s := range settings {
-			if strings.EqualFold(strings.TrimSpace(name), s.name) {
-				*all = append(*all, rule{topics, s.set})
-			}
+		r, err := parseRule(strings.TrimSpace(name))
+		if err != nil {
+			return err
 		}
-		if len(*all) == known {
-			return fmt.Errorf("%q is not one of %s", name, strings.Join(Names(), ", "))
-		}
+		r.topics = topics
+		*all = append(*all, r)
 	}
 	return nil
+}
+
+func parseRule(name string) (rule, error) {
+	for _, s := range settings {
+		if strings.EqualFold(name, s.name) {
+			return rule{set: s.set}, nil
+		}
+	}
+	if !strings.ContainsAny(name, "./:") {
+		return rule{}, fmt.Errorf("%q is not one of %s, nor a file such as order.avsc", name, strings.Join(Names(), ", "))
+	}
+	set := (*Options).setValue
+	side, file, _ := strings.Cut(name, ":")
+	switch strings.ToLower(side) {
+	case "key", "keys":
+		set = (*Options).setKey
+	case "value", "values":
+	default:
+		file = name
+	}
+	if file == "" {
+		return rule{}, fmt.Errorf("%q lacks its file, as in %[1]sorder.avsc", name)
+	}
+	return rule{set: func(o *Options) { set(o, "", file) }, file: file}, nil
+}
+
+// Files returns each value that KeyFile or ValueFile can have.
+func (all Rules) Files() (files []string) {
+	for _, r := range all {
+		if r.file != "" && !slices.Contains(files, r.file) {
+			files = append(files, r.file)
+		}
+	}
+	return files
 }
 
 // For returns the options of a topic.

@@ -130,6 +130,7 @@ func (t *picked) add(records *batch.Records, only logstore.Selection) error {
 		t.records = append(t.records, Record{
 			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasKeyHeader: hasKeyHeader(&r),
 			HasValueSchema: t.keepsAll && schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil,
+			MayHaveValueID: mayHaveValueID(&r),
 		})
 		t.keyBytes += len(r.Key)
 		for len(t.records) > firstOffsets || t.keyBytes > mostKeyBytes && len(t.records) > 1 {

@@ -98,7 +98,7 @@ func (r *Reader) find(ctx context.Context, name string, since time.Time, q searc
 	}
 	isTooShort := q.needsKeys && t.lacksKeys
 	if first == t.first && t.answers(since) && !isTooShort {
-		return t.records, t.err
+		return t.result(q)
 	}
 	begun := time.Now()
 	limit := timelimit.Of(shortWait)
@@ -111,6 +111,13 @@ func (r *Reader) find(ctx context.Context, name string, since time.Time, q searc
 	}
 	t.first = first
 	t.remember(begun, found, err)
+	return t.result(q)
+}
+
+func (t *topic) result(q search) ([]Record, error) {
+	if t.isDenied && q.reportsDenial {
+		return nil, source.ErrDenied
+	}
 	return t.records, t.err
 }
 

@@ -33,6 +33,8 @@ type Record struct {
 	HasKeyHeader bool
 	// HasValueSchema is set if the value has a schema ID, and is among the last ones of its partition.
 	HasValueSchema bool
+	// MayHaveValueID is set if the value seems to have the ID of any registry, wherever the record is.
+	MayHaveValueID bool
 }
 
 // A search says which records of a topic are read.
@@ -41,6 +43,8 @@ type search struct {
 	needsKeys bool
 	// wantsOldest makes it read the starts of the logs, not their ends.
 	wantsOldest bool
+	// reportsDenial makes it an error if the user may not read the topic.
+	reportsDenial bool
 	// hasEnds, unless it is nil, is called when the ends of the logs are known.
 	hasEnds func()
 }

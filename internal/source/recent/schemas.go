@@ -2,11 +2,16 @@ package recent
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/base/diagnose"
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 	"klogfs/logstore/format"
 )
 
@@ -22,6 +27,30 @@ var SchemasWarning = diagnose.Warning{
 // HaveSchemas reports whether any of some values has a schema ID.
 func HaveSchemas(records []Record) bool {
 	return slices.ContainsFunc(records, func(r Record) bool { return r.HasValueSchema })
+}
+
+// CheckFor lets an encoder of a topic store plain JSON, if the newest values have no registry's header.
+func (r *Reader) CheckFor(ctx context.Context, encoder format.Encoder, topic string) {
+	checker, ok := encoder.(interface{ CheckTopicWith(func() error) })
+	if !ok {
+		return
+	}
+	begun := time.Now()
+	checker.CheckTopicWith(func() error {
+		newest, err := r.find(ctx, topic, begun, search{needsKeys: true, reportsDenial: true})
+		if err != nil {
+			return fmt.Errorf("the topic's newest records can't be read: %w", err)
+		}
+		if slices.ContainsFunc(newest, func(r Record) bool { return r.MayHaveValueID }) {
+			return errors.New("the topic's newest values have schema IDs")
+		}
+		return nil
+	})
+}
+
+func mayHaveValueID(r *batch.Record) bool {
+	_, isApicurios := serde.GlobalIDs.Split(r, r.Value, "value")
+	return isApicurios || schema.Split(r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil
 }
 
 // PlainJSON returns the position after the first line with a value, if that is an object or an array of JSON without a schema.

@@ -1,0 +1,129 @@
+package registry
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/schema"
+	"klogfs/internal/schema/value"
+	"klogfs/logstore/format"
+)
+
+// This file reads and writes data without a registry's header, whose schema the user has in a file.
+
+func fileAnswers(schemas map[string]*schema.Schema) map[string]*answer {
+	files := map[string]*answer{}
+	for given, s := range schemas {
+		files[given] = &answer{name: s.File, schema: s, sum: shortSum(s.Sum())}
+	}
+	return files
+}
+
+// HasFilesOnlyForOthers reports whether the user has named files, but none for a topic.
+func (r *Registry) HasFilesOnlyForOthers(topic string) bool {
+	o := r.opts.Serdes.For(topic)
+	return len(r.files) > 0 && o.KeyFile == "" && o.ValueFile == ""
+}
+
+func (e *edition) hasFile() bool { return e.keys.file != nil || e.values.file != nil }
+
+// fileSums changes if somebody edits a file between two mounts.
+func (e *edition) fileSums() (sums string) {
+	for _, file := range []*answer{e.keys.file, e.values.file} {
+		if file != nil {
+			sums += file.sum
+		}
+	}
+	return sums
+}
+
+// hasIDHeader reports whether a record header names the schema. The data then looks plain, but may have another version.
+func (f *field) hasIDHeader() bool {
+	for name, id := range f.r.Headers() {
+		if string(name) == f.header && id != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// appendByFile decodes a field with the user's file. That comes before the registry, because plain Avro often begins like an ID.
+func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) ([]byte, error) {
+	p.Data = f.data
+	text, err := e.r.decoders.decode(dst, from.file, p)
+	if err == nil {
+		if p.hasUnknown {
+			e.warnOfUnknown(from.file, f)
+		}
+		return text, nil
+	}
+	if registered := e.locate(f, from, p); registered != nil { // the topic may be moving to a registry
+		text, withID := e.r.decoders.decode(dst, registered, p)
+		if withID == nil {
+			return text, nil
+		}
+		err = fmt.Errorf("%w; if it begins with an ID, %w", err, withID)
+	}
+	e.r.warn(from.file, e.tp, f.r.Offset, err)
+	return dst, err
+}
+
+// warnOfUnknown is needed because a filter or a count doesn't show the unknown fields.
+func (e *edition) warnOfUnknown(file *answer, f *field) {
+	if file.loggedUnknown.Load() || file.loggedUnknown.Swap(true) {
+		return
+	}
+	cause := fmt.Sprintf(`the %s has fields that %s in %s lacks, or has with another type; they are in "@unknown"; `+
+		"check that the schema is the producer's", f.name, file.schema.Message, file.name)
+	e.r.opts.Log.Warn("records not fully decoded",
+		slog.String("partition", e.tp.String()), slog.Int64("offset", f.r.Offset), slog.String("cause", cause))
+}
+
+// fileOf returns the schema from the user's file for a side, or nil.
+func (e *Encoder) fileOf(s *side) *answer {
+	if s == keySide {
+		return e.r.files[e.serde.KeyFile]
+	}
+	return e.r.files[e.serde.ValueFile]
+}
+
+// lacksFile returns the error for a line that was decoded with a file, if the topic has none.
+func (c *Choice) lacksFile(s *side, topic string) error {
+	rule := c.file
+	if s == keySide {
+		rule = "key:" + rule
+	}
+	if c.Message != "" {
+		rule += ":" + c.Message
+	}
+	rule = usertext.ShellWord(topic + "=" + usertext.Escape(usertext.Clip(rule, 200)))
+	return fmt.Errorf("%w: the %s was decoded with a file; give --decode %s to klogfs produce, or to the mount", format.ErrNoSchema, s.name, rule)
+}
+
+// appendByFile appends a key or value as the user's file describes it.
+func (e *Encoder) appendByFile(buf []byte, r *format.ProducerRecord, s *side, v *value.Value, variant schema.Variant) ([]byte, error) {
+	if e.chosen(s).Message != "" {
+		return buf, fmt.Errorf("%w: --%s-message is for a registry; with --decode, write FILE:MESSAGE", format.ErrNoSchema, s.name)
+	}
+	if i := lastHeader(r.Headers, s.header); i >= 0 && r.Headers[i].Value != nil {
+		return buf, errors.New("the header " + s.header + " names another schema than --decode; remove the header, or name a schema in decoded." + s.about)
+	}
+	variant.Message = "" // the line's is that of the topic where it was read
+	return e.appendPayload(buf, e.fileOf(s), v, variant)
+}
+
+// isErrorOfFile reports whether a text says that a value doesn't fit the user's file.
+func (e *Encoder) isErrorOfFile(text []byte) bool {
+	file := e.fileOf(valueSide)
+	return file != nil && bytes.HasPrefix(text, []byte("can't be decoded with schema "+file.name+": "))
+}
+
+// fileDisagrees is like disagrees, for a side that was decoded with the user's file.
+func (e *Encoder) fileDisagrees(s *side, data, decoded []byte) bool {
+	p := payload{Payload: schema.Payload{Data: data}, debezium: e.serde.Debezium}
+	text, _ := e.r.decoders.decode(nil, e.fileOf(s), &p) // a record that can't be decoded is copied all the same
+	return textDisagrees(s, text, decoded)
+}

@@ -1,0 +1,63 @@
+// Package schemafile reads schemas from the user's files: .proto, .avsc, and descriptor sets.
+package schemafile
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/schema"
+	"klogfs/internal/schema/avro"
+	"klogfs/internal/schema/protobuf"
+)
+
+// maxSetSize limits a descriptor set, which may have all files of a company.
+const maxSetSize = 64 << 20
+
+// Read returns the schema for FILE or FILE:TYPE. Imports are searched in the importPaths, in their order. Without any, they are searched
+// near the file.
+func Read(given string, importPaths []string) (*schema.Schema, error) {
+	path, typeName := given, ""
+	if i := strings.LastIndexByte(given, ':'); i >= 0 && !strings.Contains(given[i:], "/") {
+		path, typeName = given[:i], given[i+1:]
+	}
+	s, err := read(path, typeName, importPaths)
+	if err != nil {
+		return nil, err
+	}
+	s.File = filepath.Base(path)
+	return s, nil
+}
+
+func read(path, typeName string, importPaths []string) (*schema.Schema, error) {
+	extension := strings.ToLower(filepath.Ext(path))
+	if extension != ".proto" && extension != ".avsc" && extension != ".json" {
+		return readDescriptorSet(path, typeName)
+	}
+	root, err := readSource(path)
+	if err != nil {
+		return nil, err
+	}
+	if extension == ".proto" {
+		return protobuf.FromSource(root, typeName, protoImports(path, importPaths))
+	}
+	return avro.FromSource(root, typeName, avroImports(path, importPaths))
+}
+
+func readDescriptorSet(path, message string) (*schema.Schema, error) {
+	data, err := usertext.ReadBytes(path, maxSetSize)
+	if err != nil {
+		return nil, err
+	}
+	s, err := protobuf.FromDescriptorSet(data, message)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return s, nil
+}
+
+func readSource(path string) (schema.Source, error) {
+	text, err := usertext.ReadFile(path, schema.MaxSize)
+	return schema.Source{Path: path, Text: string(text)}, err
+}
