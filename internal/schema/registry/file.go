@@ -2,7 +2,6 @@ package registry
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"log/slog"
 
@@ -109,7 +108,7 @@ func (e *Encoder) appendByFile(buf []byte, r *format.ProducerRecord, s *side, v 
 		return buf, fmt.Errorf("%w: --%s-message is for a registry; with --decode, write FILE:MESSAGE", format.ErrNoSchema, s.name)
 	}
 	if i := lastHeader(r.Headers, s.header); i >= 0 && r.Headers[i].Value != nil {
-		return buf, errors.New("the header " + s.header + " names another schema than --decode; remove the header, or name a schema in decoded." + s.about)
+		return buf, fmt.Errorf("%w: the header %s names another one than --decode; remove the header, or name it in decoded.%s", format.ErrNoSchema, s.header, s.about)
 	}
 	variant.Message = "" // the line's is that of the topic where it was read
 	return e.appendPayload(buf, e.fileOf(s), v, variant)
