@@ -4,6 +4,8 @@ version: "2"
 run:
   # Nothing that the linter does may write go.mod.
   modules-download-mode: readonly
+  # The fixture in examples needs klogfs in PATH, so go test leaves it out.
+  build-tags: [integration]
 
 linters:
   default: none
