@@ -45,12 +45,14 @@ func (n *timesNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	})
 }
 
-// parse parses a time in the name of a file. The file errors gets the reason if it is none.
+// parse parses a time in the name of a file. The file errors gets the reason if it is none, and a warning if it is unlikely.
 func (n *timesNode) parse(name, text string, now time.Time) (int64, bool) {
 	ms, err := timestamp.Parse(text, now)
 	hidden := strings.HasPrefix(name, ".") && !strings.HasPrefix(name, rangeSign) // shells and editors look for such files
 	if warning := timestamp.Warning(text); warning != "" {
 		n.m.warn(n.pathOf(name), 0, "unlikely time", warning)
+	} else if future := timestamp.Future(text, ms, now); future != "" {
+		n.m.warn(n.pathOf(name), 0, "unlikely time", future)
 	} else if err != nil && !hidden {
 		n.m.refused(n.pathOf(name), err)
 	}

@@ -11,18 +11,19 @@ import (
 )
 
 // Examples lists texts that Parse accepts, for error messages.
-const Examples = "2026-12-17T14:00, 2026-12-17, 14:00, -15m, -1d, now, seconds or milliseconds since 1970, or what date -Is prints"
+const Examples = "2026-12-17T14:00, 2026-12-17, 14:00, 15m, 1d, now, today, 'yesterday 23:00', seconds or milliseconds since 1970, or what date -Is prints"
 
 // Parse parses a point in time and returns it in milliseconds since 1970:
 //
 //   - 20261217, 202612171400 and 20261217140000 are in the time zone of now
 //   - other numbers count from 1970: seconds if they have 10 digits, microseconds if 16,
 //     nanoseconds if 19, else milliseconds
-//   - now, -15m, -1h30m, -1d and -2w are relative to now; a day has 24 hours
+//   - 15m, 1h30m, 1d and 2w are that long before now, also with a minus; a day has 24 hours
 //   - 2026-12-17T14:00:30+01:00 is RFC 3339; the seconds are optional
 //   - 2026-12-17T14:00, 2026-12-17 and 14:00, which means today, are in the time zone of now
+//   - today and yesterday stand for their dates
 //
-// A space may replace the T, as in most logs.
+// As in logs, a space may replace the T, and UTC or an offset may follow. clockLayouts has more forms. Letter case doesn't matter.
 //
 // When clocks change, some times of day don't exist, and others occur twice. Parse returns
 // the first moment when clocks show the given time or a later one.
@@ -30,30 +31,26 @@ func Parse(text string, now time.Time) (int64, error) {
 	if isDigits(text) {
 		return parseNumber(text, now)
 	}
-	if text == "now" {
+	if strings.EqualFold(text, "now") {
 		return now.UnixMilli(), nil
 	}
-	if ago, ok := strings.CutPrefix(text, "-"); ok {
-		d, err := ParseDuration(ago)
-		if err != nil {
-			return 0, notATime(text)
-		}
-		return now.Add(-d).UnixMilli(), nil
+	if age, err := parseAge(text); err == nil {
+		return now.Add(-age).UnixMilli(), nil
 	}
-	iso := strings.Replace(text, " ", "T", 1)
-	for _, layout := range []string{"2006-01-02T15:04:05Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00"} {
-		if t, err := time.Parse(layout, iso); err == nil {
-			return ceil(t), nil
-		}
+	t, err := parseDate(text, now)
+	if err != nil {
+		return 0, err
 	}
-	for _, local := range []string{iso, now.Format(time.DateOnly) + "T" + text} {
-		for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-			if clock, err := time.Parse(layout, local); err == nil {
-				return ceil(firstAt(clock, now.Location())), nil
-			}
-		}
+	return ceil(t), nil
+}
+
+// parseAge parses -1h, 1h and 1h ago. Letter case doesn't matter, except that 1M is refused: it may be meant as a month.
+func parseAge(text string) (time.Duration, error) {
+	if strings.Contains(text, "M") && !strings.ContainsAny(text, "Hh") {
+		return 0, errDuration
 	}
-	return 0, notATime(text)
+	text = strings.TrimSuffix(strings.ToLower(text), " ago")
+	return ParseDuration(strings.TrimPrefix(text, "-"))
 }
 
 // Format returns a text for which Parse returns ms, independent of the current time and the
