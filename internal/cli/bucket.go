@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/base/timestamp"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/s3"
@@ -135,9 +136,13 @@ func parseAsOf(c *cli.Context) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	now := time.Now()
-	ms, err := timeFlag(c, "as-of", now)
-	if err == nil && ms > now.Add(time.Minute).UnixMilli() && !c.Bool("trust-state-times") { // the newest state is probably not what the user wants
-		err = usage("--as-of %s is in the future: give a date, or a time such as -1h", c.String("as-of"))
+	ms, err := parseTimeFlag(c, "as-of", now)
+	switch future := timestamp.Future(c.String("as-of"), ms, now); {
+	case future == "":
+	case ms > now.Add(time.Minute).UnixMilli() && !c.Bool("trust-state-times"): // the newest state is probably not what the user wants
+		err = usage("--as-of %s; for the newest state, leave out --as-of", future)
+	default:
+		warn(c, "--as-of %s", future)
 	}
 	return time.UnixMilli(ms), err
 }

@@ -28,7 +28,7 @@ func catCommand() *cli.Command {
   klogfs cat --tail 10 --follow --where '.value.qty > 1' /mnt/log orders
 
 Reads all partitions of the topics, and changes nothing. SOURCE is kafka://HOST:PORT, a mount point, log directories or
-s3://BUCKET/PREFIX. A TIME looks like 14:00, 2026-12-17T14:00 or -15m, and is local unless it has a zone. A REGEXP is
+s3://BUCKET/PREFIX. A TIME looks like 14:00, 2026-12-17T14:00, 15m or today, and is local unless it has a zone. A REGEXP is
 as for grep -E.`,
 		OnUsageError: usageError,
 		Action:       catAction,

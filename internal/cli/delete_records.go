@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/cutoff"
@@ -76,10 +77,9 @@ func parseDeletionFlags(c *cli.Context) (func(source.Source) ([]deletion, error)
 		return nil, usage("--offset-json-file can't be combined with --topic or --until")
 	case c.IsSet("topic") && c.IsSet("until"):
 		now := time.Now()
-		ms, err := timeFlag(c, "until", now)
-		if err == nil && ms > now.UnixMilli() {
-			return nil, usage("--until %s is in the future (%s): to delete all records so far, give --until now",
-				c.String("until"), time.UnixMilli(ms).Format("2006-01-02 15:04:05 MST"))
+		ms, err := parseTimeFlag(c, "until", now)
+		if future := timestamp.Future(c.String("until"), ms, now); future != "" {
+			return nil, usage("--until %s; to delete all records so far, give --until now", future)
 		}
 		return func(s source.Source) ([]deletion, error) { return deletionsUntil(c, s, ms) }, err
 	case name == "":

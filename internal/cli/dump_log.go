@@ -27,7 +27,7 @@ func dumpLogCommand() *cli.Command {
   klogfs dump-log --verify-index-only --files data/orders-0/00000000000000000000.index
 
 Takes files that end in .log, .index, .timeindex, .txnindex, .snapshot or .checkpoint. Without --json, the output is that of
-Kafka's tool. A TIME looks like 14:00 or -15m, and is local unless it has a zone.`,
+Kafka's tool. A TIME looks like 14:00, 15m or yesterday, and is local unless it has a zone.`,
 		OnUsageError: usageError,
 		Action:       dumpLog,
 		Flags:        dumpLogFlags(),

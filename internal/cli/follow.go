@@ -31,7 +31,7 @@ func followCommand() *cli.Command {
   klogfs follow --since -1h --until now /mnt/log/orders-0
 
 Prints each record once, in order. While the store is unmounted, the command waits, and then continues with the next record.
-A TIME looks like 14:00 or -15m, and is local unless it has a zone. To follow all partitions of a topic, use klogfs cat --follow.`,
+A TIME looks like 14:00, 15m or yesterday, and is local unless it has a zone. To follow all partitions of a topic, use klogfs cat --follow.`,
 		OnUsageError: usageError,
 		Action:       followAction,
 		Flags: []cli.Flag{
@@ -199,10 +199,10 @@ func parseFrom(from string, now time.Time) (opts follow.Options, _ error) {
 	}
 	ms, err := timestamp.Parse(from, now)
 	if err != nil {
-		return opts, usage("--from %q is not earliest, latest, an offset or a time such as 2026-12-17T14:00, 14:00 or -15m", from)
+		return opts, usage("--from is not earliest, latest, an offset or a time: %v", err)
 	}
-	if ms > now.UnixMilli() {
-		return opts, usage("--from %q is in the future", from)
+	if future := timestamp.Future(from, ms, now); future != "" {
+		return opts, usage("--from %s", future)
 	}
 	return follow.Options{Since: &ms}, nil
 }

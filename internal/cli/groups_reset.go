@@ -31,7 +31,7 @@ func resetFlags() []cli.Flag {
 		boolFlag("to-current", "to the committed offset"),
 		&cli.Int64Flag{Name: "to-offset", DefaultText: "none", Usage: "to `OFFSET`"},
 		&cli.Int64Flag{Name: "shift-by", DefaultText: "none", Usage: "add `N`, which may be negative"},
-		&cli.StringFlag{Name: "since", Usage: "to the first record at or after `TIME`, such as 14:00 or -1d"},
+		&cli.StringFlag{Name: "since", Usage: "to the first record at or after `TIME`, such as 14:00 or 1h"},
 		&cli.StringFlag{Name: "to-datetime", Usage: "like --since, but a `TIME` without a zone is UTC"},
 		&cli.StringFlag{Name: "by-duration", Usage: "to the first record of the last `DURATION`, such as PT15M"},
 		&cli.StringFlag{Name: "from-file", Usage: "to the offsets in `FILE`, in the format of --export"},
@@ -144,7 +144,9 @@ func printNewOffsets(c *cli.Context, rows []newOffset, groups int) error {
 
 // planReset returns the new offsets that the flags ask for.
 func planReset(c *cli.Context, s source.Source) (*reset.Plan, error) {
-	rule, err := parseResetRule(c, s)
+	outside := &outsideLog{c: c, partitions: map[logstore.TopicPartition]bool{}}
+	defer outside.warnOfRest()
+	rule, err := parseResetRule(c, s, outside)
 	if err != nil {
 		return nil, err
 	}
@@ -157,9 +159,7 @@ func planReset(c *cli.Context, s source.Source) (*reset.Plan, error) {
 			return nil, fmt.Errorf("%q: %w: it is not UTF-8", name, logstore.ErrInvalidGroup)
 		}
 	}
-	p := &reset.Plan{Source: s, Moved: func(tp logstore.TopicPartition, chosen, nearest int64) {
-		note(c, "offset %d is not in the log of %s: using %d instead", chosen, tp, nearest)
-	}}
+	p := &reset.Plan{Source: s, Moved: outside.moved}
 	switch {
 	case len(groups) == 0:
 		return p, nil
@@ -176,7 +176,7 @@ func planReset(c *cli.Context, s source.Source) (*reset.Plan, error) {
 }
 
 // parseResetRule returns the rule that the flags choose, or nil for --from-file.
-func parseResetRule(c *cli.Context, s source.Source) (reset.Rule, error) {
+func parseResetRule(c *cli.Context, s source.Source, outside *outsideLog) (reset.Rule, error) {
 	given := slices.DeleteFunc(slices.Clone(resetRules), func(flag string) bool { return !isGiven(c, flag) })
 	if len(given) != 1 {
 		return nil, usage("--reset-offsets needs exactly one of --%s", strings.Join(resetRules, ", --"))
@@ -184,13 +184,13 @@ func parseResetRule(c *cli.Context, s source.Source) (reset.Rule, error) {
 	switch flag := given[0]; flag {
 	case "since":
 		ms, err := timeFlag(c, flag, time.Now())
-		return reset.Since(s, time.UnixMilli(ms)), err
+		return outside.watchTime(reset.Since(s, time.UnixMilli(ms))), err
 	case "to-datetime":
 		ms, err := utcTimeFlag(c, flag, time.Now())
-		return reset.ToTime(time.UnixMilli(ms)), err
+		return outside.watchTime(reset.ToTime(time.UnixMilli(ms))), err
 	case "by-duration":
 		d, err := parseDuration(c.String(flag))
-		return reset.ToTime(time.Now().Add(-d)), err
+		return outside.watchTime(reset.ToTime(time.Now().Add(-d))), err
 	}
 	return map[string]reset.Rule{
 		"to-earliest": reset.ToEarliest, "to-latest": reset.ToLatest, "to-current": reset.ShiftBy(0),

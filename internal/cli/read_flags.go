@@ -89,8 +89,22 @@ func parseFormat(c *cli.Context) (logstore.Format, error) {
 	return 0, usage("--format %q is not one of values, jsonl, tsv, decoded", c.String("format"))
 }
 
-// timeFlag returns the value of a flag in milliseconds since 1970. It warns about an unlikely number.
+// timeFlag returns the value of a flag in milliseconds since 1970. It warns about a time in the future.
 func timeFlag(c *cli.Context, name string, now time.Time) (int64, error) {
+	ms, err := parseTimeFlag(c, name, now)
+	future := timestamp.Future(c.String(name), ms, now)
+	switch follows := c.Command.Name == "follow" || c.Bool("follow"); {
+	case future == "":
+	case follows && name == "until": // that is its usual purpose
+		note(c, "--%s %s", name, future)
+	default:
+		warn(c, "--%s %s", name, future)
+	}
+	return ms, err
+}
+
+// parseTimeFlag is like timeFlag, for a caller that refuses a time in the future. It warns about an unlikely number.
+func parseTimeFlag(c *cli.Context, name string, now time.Time) (int64, error) {
 	ms, err := timestamp.Parse(c.String(name), now)
 	if err != nil {
 		return 0, usage("--%s %v", name, err)
