@@ -48,7 +48,7 @@ func parseLine(commands []*cli.Command, words []string) commandLine {
 	root := &cli.Command{Subcommands: commands, Flags: []cli.Flag{cli.VersionFlag}}
 	return slices.MinFunc(readings([]*cli.Command{root}, words), func(a, b commandLine) int {
 		return cmp.Or(cmp.Compare(len(a.command.Subcommands), len(b.command.Subcommands)), cmp.Compare(a.unknownFlags(), b.unknownFlags()))
-	})
+	}).withVerbAsFlag()
 }
 
 // readings returns a line for each command at or below the end of path whose name is in words.

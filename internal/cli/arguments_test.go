@@ -97,7 +97,7 @@ func TestFlagsAnywhere(t *testing.T) {
 					default:
 						got = []string{c.String(name)}
 					}
-					got = append(got, c.Args().Slice()...)
+					got = append(got, argumentsOf(c, name)...)
 					return nil
 				}
 				if run(app, append([]string{"klogfs"}, line...)); !slices.Equal(got, append([]string{want}, arguments...)) {
@@ -106,6 +106,17 @@ func TestFlagsAnywhere(t *testing.T) {
 			}
 		}
 	})
+}
+
+// argumentsOf returns the arguments in TestFlagsAnywhere, also those that topic and groups have turned into flags.
+func argumentsOf(c *cli.Context, tested string) []string {
+	flag, _ := lineOf(c).flagForNames()
+	if flag == "" || flag == tested {
+		return c.Args().Slice()
+	}
+	all := slices.Concat(c.Args().Slice(), givenNames(c, flag))
+	slices.SortFunc(all, func(a, b string) int { return len(b) - len(a) })
+	return all
 }
 
 // TestFlagOfAnotherCommand checks that the error names the flag, also if it comes before the command.

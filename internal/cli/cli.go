@@ -43,7 +43,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 			commandGroup("Stand in for it", serveCommand(), healthCommand()),
 			commandGroup("Administer", topicCommand(), groupsCommand(), deleteRecordsCommand(), logDirsCommand()),
 			commandGroup("Maintain log directories", dumpLogCommand(), recoverCommand(), cleanCommand(), compactCommand(), warmCommand()),
-			commandGroup("Set up", completionCommand(), completeCommand(), manCommand(), versionCommand(), helpCommand()),
+			commandGroup("Set up", completionCommand(), completeCommand(), serviceConfCommand(), manCommand(), versionCommand(), helpCommand()),
 		),
 		Description: `  klogfs mount --daemon /srv/klogfs /mnt/log && mkdir /mnt/log/topics/orders
   echo tea >> /mnt/log/orders-0/write
@@ -73,7 +73,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 }
 
 func run(app *cli.App, args []string) int {
-	line := parseLine(app.Commands, args[1:]).withFlagAsCommand(app.Commands)
+	line := parseLine(app.Commands, args[1:]).withFlagAsCommand(app.Commands).withNamesAsFlags()
 	ordered, err := line.flagsFirst()
 	switch {
 	case err != nil:

@@ -24,12 +24,7 @@ import (
 // command itself will say why.
 
 // value returns the value of a flag, or "".
-func (l completion) value(name string) string {
-	if given := l.find(name); given != nil {
-		return expandHome(given.value)
-	}
-	return ""
-}
+func (l completion) value(name string) string { return expandHome(l.givenValue(name)) }
 
 // values returns all values of a flag.
 func (l completion) values(name string) (all []string) {

@@ -18,12 +18,13 @@ func groupsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "groups",
 		Usage:     "list, describe, reset and delete consumer groups",
-		ArgsUsage: "[SOURCE]",
-		Description: `  klogfs groups kafka://broker:9092 --describe --group billing
-  klogfs groups kafka://broker:9092 --list --state
-  klogfs groups data --reset-offsets --group billing --topic orders --since -1h --execute
+		ArgsUsage: "[SOURCE] [GROUP]",
+		UsageText: "klogfs groups [ACTION] [command options] [SOURCE] [GROUP]",
+		Description: `  klogfs groups describe kafka://broker:9092 billing
+  klogfs groups list kafka://broker:9092 --state
+  klogfs groups data --reset-offsets --group billing --topic orders --since 1h --execute
 
-Shows and changes the offsets of consumer groups, with the flags of kafka-consumer-groups.sh. Choose one action. A reset
+Shows and changes the offsets of consumer groups, with the flags of kafka-consumer-groups.sh. Choose one action, as list or --list. A reset
 changes nothing without --execute. Only a cluster shows members and states.
 SOURCE is kafka://HOST:PORT, a mount point, log directories or a bucket.`,
 		OnUsageError: usageError,
@@ -86,9 +87,9 @@ func groupsAction(c *cli.Context) error {
 	case len(chosen) > 1:
 		return usage("give only one of --list, --describe, --reset-offsets, --delete and --delete-offsets")
 	case len(chosen) == 0:
-		return usage("give one of --list, --describe, --reset-offsets, --delete and --delete-offsets")
+		return usage("give one of --list, --describe, --reset-offsets, --delete and --delete-offsets, or begin with its name, as in groups list SOURCE")
 	case !c.Bool("list") && !c.Bool("all-groups") && len(givenGroups(c)) == 0:
-		return usage("give --group or --all-groups")
+		return usage("give --group or --all-groups, or one group after SOURCE")
 	}
 	action := chosen[0]
 	if err := action.checkFlags(c); err != nil {

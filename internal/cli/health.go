@@ -10,7 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/serve/health"
+	"klogfs/internal/source/open"
 )
 
 func healthCommand() *cli.Command {
@@ -19,7 +21,7 @@ func healthCommand() *cli.Command {
 		Usage:     "exit with 0 if klogfs answers Kafka's clients",
 		ArgsUsage: "[HOST:PORT]",
 		Description: `  klogfs health
-  klogfs health 127.0.0.1:9092
+  klogfs health kafka://127.0.0.1:9092
   klogfs health --timeout 1s && echo ready
 
 The default is the first address of KLOGFS_LISTEN, or ` + defaultListen + `. The check needs no login, and
@@ -56,7 +58,10 @@ func healthAddress(c *cli.Context) (string, error) {
 		return "", unexpected(c.Args().Get(1))
 	}
 	origin := "the address"
-	given := c.Args().First()
+	given, err := withoutScheme(c.Args().First())
+	if err != nil {
+		return "", err
+	}
 	if c.NArg() == 0 {
 		origin = variableOf("listen")
 		given, _, _ = strings.Cut(cmp.Or(os.Getenv(origin), defaultListen), ",")
@@ -72,4 +77,19 @@ func healthAddress(c *cli.Context) (string, error) {
 		address.Host = "127.0.0.1"
 	}
 	return address.Address(), nil
+}
+
+// withoutScheme returns the HOST:PORT in the address of a cluster, and any other text as it is.
+func withoutScheme(address string) (string, error) {
+	if open.NamedFile(address) != "" || strings.Contains(address, ",") {
+		return "", usage("health checks one server, so it takes no list and no @NAME: give HOST:PORT or kafka://HOST:PORT")
+	}
+	if !isAddress(address) {
+		return address, nil
+	}
+	brokers, err := cluster.ParseAddress(address)
+	if err != nil {
+		return "", usage("%v", err)
+	}
+	return brokers[0], nil
 }

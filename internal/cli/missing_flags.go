@@ -26,6 +26,9 @@ var missingFlags = map[string]map[string]string{
 		"since": "top shows only the present; klogfs cat --count --since TIME counts earlier records",
 		"until": "top shows only the present; to end it, use --count N",
 	},
+	"health": {
+		"bootstrap-server": "give the address as the argument, as in klogfs health kafka://127.0.0.1:9092",
+	},
 	"dump-log": {
 		"topic": "dump-log reads files, as in klogfs dump-log data/orders-0/*.log; for a whole topic, use klogfs cat",
 	},

@@ -18,9 +18,9 @@ func topicCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "topic",
 		Usage:     "create, list, describe, alter and delete topics",
-		UsageText: "klogfs topic create|list|describe|alter|delete [command options] [SOURCE]",
+		UsageText: "klogfs topic create|list|describe|alter|delete [command options] [SOURCE] [TOPIC]",
 		Description: `  klogfs topic list kafka://broker:9092
-  klogfs topic create kafka://broker:9092 --topic payments --partitions 3
+  klogfs topic create kafka://broker:9092 payments --partitions 3
   klogfs topic alter /mnt/log --topic orders --config retention.ms=3600000
 
 Manages topics, with the flags of kafka-topics.sh. As in that script, you may write --list for list, and so on.
@@ -35,7 +35,7 @@ SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
 func topicCreateCommand() *cli.Command {
 	return topicChange(topicCreate, &cli.Command{
 		Name: "create", Usage: "create a topic",
-		Description: `  klogfs topic create kafka://broker:9092 --topic payments --partitions 3
+		Description: `  klogfs topic create kafka://broker:9092 payments --partitions 3
   klogfs topic create /mnt/log --topic customers --config cleanup.policy=compact
   mkdir new-data && klogfs topic create --log-dirs new-data --topic orders
 
@@ -56,7 +56,7 @@ func topicAlterCommand() *cli.Command {
 		Name: "alter", Usage: "change a topic's configuration or add partitions",
 		Description: `  klogfs topic alter kafka://broker:9092 --topic orders --config retention.ms=3600000
   klogfs topic alter /mnt/log --topic orders --delete-config retention.ms
-  klogfs topic alter data --topic orders --partitions 6
+  klogfs topic alter data orders --partitions 6
 
 Changes a topic. After you add partitions, new records of a key may go to another partition than its older records.
 SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
@@ -74,7 +74,7 @@ func topicDeleteCommand() *cli.Command {
 	return topicChange(topicDelete, &cli.Command{
 		Name: "delete", Usage: "delete a topic and its records",
 		Description: `  klogfs topic delete kafka://broker:9092 --topic logs
-  klogfs topic delete data --topic logs
+  klogfs topic delete data logs
   klogfs topic delete data --topic drafts --if-exists
 
 Deletes one topic, without asking. It takes no pattern. A mount deletes topics only if it was started with --allow-delete.
@@ -88,13 +88,13 @@ SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
 
 // topicChange completes a command that changes the topic of --topic.
 func topicChange(change func(*cli.Context, source.Source) error, command *cli.Command) *cli.Command {
-	command.ArgsUsage = "[SOURCE]"
+	command.ArgsUsage = "[SOURCE] [TOPIC]"
 	command.OnUsageError = usageError
 	command.Flags = slices.Concat(group("Topic", command.Flags...), sourceFlags())
 	command.Action = func(c *cli.Context) error {
 		name := c.String("topic")
 		if name == "" {
-			return usage("topic %s needs --topic", command.Name)
+			return usage("topic %s needs --topic, or a topic after SOURCE", command.Name)
 		}
 		if command.Name == "create" {
 			if err := layout.ValidateNewTopic(name); err != nil { // before a store is created for it

@@ -19,7 +19,7 @@ import (
 
 func topicListCommand() *cli.Command {
 	return &cli.Command{
-		Name: "list", Usage: "print the names of topics", ArgsUsage: "[SOURCE]", OnUsageError: usageError,
+		Name: "list", Usage: "print the names of topics", ArgsUsage: "[SOURCE] [GLOB]...", OnUsageError: usageError,
 		Description: `  klogfs topic list kafka://broker:9092 --exclude-internal
   klogfs topic list /var/lib/kafka/data --topic 'order*'
   klogfs topic list s3://backups/prod --json
@@ -44,8 +44,8 @@ func topicDescribeCommand() *cli.Command {
 		filters = append(filters, boolFlag(f.flag, f.usage))
 	}
 	return &cli.Command{
-		Name: "describe", Usage: "print the partitions and the configuration of topics", ArgsUsage: "[SOURCE]", OnUsageError: usageError,
-		Description: `  klogfs topic describe kafka://broker:9092 --topic orders
+		Name: "describe", Usage: "print the partitions and the configuration of topics", ArgsUsage: "[SOURCE] [GLOB]...", OnUsageError: usageError,
+		Description: `  klogfs topic describe kafka://broker:9092 orders
   klogfs topic describe kafka://broker:9092 --under-replicated-partitions
   klogfs topic describe /mnt/log --topic orders --all --json
 
