@@ -19,14 +19,14 @@ func TestNamesAsArguments(t *testing.T) {
 	}{
 		{"topic create list orders", exitFailed, "list"}, // only --log-dirs creates a store
 		{"topic create --log-dirs list orders", 0, "Created topic orders."},
-		{"topic --create list delete", 0, "Created topic delete."},
+		{"topic --create ./list delete", 0, "Created topic delete."},
 		{"topic alter list orders --partitions 2", 0, "Altered topic orders."},
 		{"topic describe list orders", 0, "PartitionCount: 2"},
 		{"topic list list ord* delete", 0, "delete\norders\n"},
 		{"topic delete list", exitUsage, "needs --topic"},
 		{"topic delete list orders delete", exitUsage, `unexpected argument "delete"`},
 		{"topic delete list orders --topic delete", exitUsage, `unexpected argument "orders"`},
-		{"topic delete --log-dirs list kafka://a:1", exitUsage, "give only one"},
+		{"topic delete --log-dirs list kafka://a:1", exitUsage, "needs --topic"},
 		{"topic delete list delete", 0, "Deleted topic delete."},
 		{"groups reset-offsets list a --topic orders --to-latest --execute", 0, "orders"},
 		{"groups --reset-offsets --log-dirs list b --topic orders --to-latest --execute", 0, "orders"},

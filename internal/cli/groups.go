@@ -19,7 +19,6 @@ func groupsCommand() *cli.Command {
 		Name:      "groups",
 		Usage:     "list, describe, reset and delete consumer groups",
 		ArgsUsage: "[SOURCE] [GROUP]",
-		UsageText: "klogfs groups [ACTION] [command options] [SOURCE] [GROUP]",
 		Description: `  klogfs groups describe kafka://broker:9092 billing
   klogfs groups list kafka://broker:9092 --state
   klogfs groups data --reset-offsets --group billing --topic orders --since 1h --execute
