@@ -76,9 +76,6 @@ func (r *request) parseCandidate() (c candidate, _ error) {
 
 // resolve finds the references of a candidate, and checks that it parses with them.
 func (r *request) resolve(c *candidate) (err error) {
-	if !slices.Contains([]schema.Type{schema.Avro, schema.Protobuf, schema.JSON}, c.Type) {
-		return refuse(codeInvalidSchema, "Invalid schema type %.40q: use AVRO, PROTOBUF or JSON", c.Type)
-	}
 	err = r.pinReferences(c)
 	if err == nil {
 		c.resolved, err = r.linksOf(c.Registration).Resolve(r.follow)

@@ -84,6 +84,9 @@ func plainText(s *schema.Schema) (_ string, ok bool) {
 }
 
 func plainProtobuf(s *schema.Schema) (_ string, ok bool) {
+	if _, err := protobuf.Link(s); err != nil { // it checks the limits
+		return "", false
+	}
 	text, err := protobuf.Serialized(context.Background(), s) // the result is kept, so the end of a request must not change it
 	if err != nil {
 		return "", false

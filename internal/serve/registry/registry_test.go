@@ -34,6 +34,8 @@ type rig struct {
 	server *Server
 	set    *replicas.Set
 	dir    string
+	// writable is passed to each server that the rig opens.
+	writable bool
 }
 
 func newRig(t *testing.T) *rig {
@@ -51,7 +53,7 @@ func (r *rig) open(opts logstore.Options) {
 	if r.set, err = replicas.Open([]string{r.dir}, "", opts); err != nil {
 		r.Fatal(err)
 	}
-	r.server = New(r.set, Options{Topic: "_schemas", Log: slog.New(slog.DiscardHandler)})
+	r.server = New(r.set, Options{Topic: "_schemas", Writable: r.writable, Log: slog.New(slog.DiscardHandler)})
 }
 
 func (r *rig) put(key, value string) {

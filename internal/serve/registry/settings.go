@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -23,7 +24,7 @@ func (f fields) text(name string) (value string) {
 func (r *request) setting(kind catalog.Kind, subjects ...schema.Version) (fields, error) {
 	found := fields{}
 	for _, subject := range subjects {
-		if stored := r.Setting(kind, subject); stored != nil {
+		if stored := r.Setting(kind, subject); stored != nil && string(bytes.TrimSpace(stored)) != "null" {
 			err := json.Unmarshal(stored, &found)
 			delete(found, "subject") // only the record has it
 			return found, err

@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -119,12 +120,25 @@ func (t *topic) partitionToWrite(known contents) (*logstore.Partition, error) {
 	case known.hint != "":
 		return nil, fmt.Errorf(refused+"it may not know all IDs (%s)"+startAnew, t.name, known.hint)
 	case p.Files().Lost() != nil:
-		return nil, fmt.Errorf(refused+"its last records were lost"+startAnew, t.name)
+		lost := fmt.Errorf(refused+"its last records were lost: restore it, or restart klogfs to go on without them", t.name)
+		return nil, errors.Join(lost, retireLostIDs(p, known))
 	}
 	if c := p.Config(); c.Delete && (c.RetentionMs >= 0 || c.RetentionBytes >= 0) {
 		return nil, fmt.Errorf(refused+"retention would delete the schemas: set its cleanup.policy to compact", t.name)
 	}
 	return p, nil
+}
+
+// retireLostIDs keeps later starts, which don't know of the loss, from using the IDs that the lost records may have had.
+func retireLostIDs(p *logstore.Partition, known contents) error {
+	lost := p.Files().Lost()
+	highest := min(int64(known.HighestID())+lost.To-lost.From, math.MaxInt32)
+	retire := catalog.Retire(int32(highest), schema.ID{})
+	_, err := p.AppendAt(lost.From, logstore.ProducerRecord{Timestamp: -1, Key: retire.Key, Value: retire.Value})
+	if err != nil && !errors.Is(err, partition.ErrEndMoved) { // an earlier call has done it
+		return err
+	}
+	return p.Sync()
 }
 
 func (t *topic) partition() (*logstore.Partition, error) {
