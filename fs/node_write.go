@@ -22,7 +22,7 @@ func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() W
 		lines, isLines := w.(*produce.LineWriter)
 		if schemas, ok := m.opts.Schemas.(schemaEncoder); ok && isLines {
 			encoder := schemas.EncoderFor(p.TopicPartition(), id)
-			m.recent.CheckFor(context.Background(), encoder, p.TopicPartition().Topic) // the read has its own time limit
+			m.recent.AllowPlainJSON(context.Background(), encoder, p.TopicPartition().Topic) // the read has its own time limit
 			lines.SetEncoder(m.interruptible(encoder))
 		}
 		return w

@@ -99,7 +99,7 @@ func produceAction(c *cli.Context) error {
 	}
 	defer schemas.Close()
 	if schemas.HasFilesOnlyForOthers(topic) {
-		opts.Warn("--decode names no file for the topic " + topic)
+		return usage("--decode names no file for the topic %s: correct the name before the =", topic)
 	}
 	var result load.Result
 	stop := func() {}

@@ -59,7 +59,7 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 	oneAtATime(&opts)
 	to.look = newest.NewLook(ctx, opts.Topic)
 	defer to.look.Wait(ctx)
-	newest.CheckFor(ctx, opts.Syntax.Encoder, opts.Topic)
+	newest.AllowPlainJSON(ctx, opts.Syntax.Encoder, opts.Topic)
 	opts.Syntax.Router = newRouter(ctx, s, newest, to, &opts)
 	blockBytes := localBlockBytes
 	if s.Info().Slow() {

@@ -41,8 +41,8 @@ type Writer struct {
 	Debezium bool
 	// Marks is nil, or gets the positions in B of the strings that stand for numbers or times.
 	Marks *Marks
-	// HasUnknown is set by a decoder that has written fields which the schema lacks.
-	HasUnknown bool
+	// Doubt is set by a decoder if a valid payload seems to be of another schema. It follows the words "the value".
+	Doubt string
 }
 
 // NewWriter returns a writer that appends the JSON for a payload to dst.
@@ -54,7 +54,7 @@ func NewWriter(dst []byte, p Payload) (w Writer) {
 // Reset makes w a new writer for a payload with a size.
 func (w *Writer) Reset(dst []byte, size int) {
 	w.B, w.start, w.limit = dst, len(dst), min(leastText+textPerByte*size, mostText)
-	w.HasUnknown = false
+	w.Doubt = ""
 }
 
 // Err returns an error if the text is too long. A schema can make a long text of a few bytes, so call it for each field

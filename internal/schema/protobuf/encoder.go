@@ -19,15 +19,13 @@ func CompileEncoder(s *schema.Schema) (schema.Encoder, error) {
 	d, err := l.compile(s)
 	if err != nil {
 		return nil, err
-	} else if len(d.own) == 0 {
+	} else if len(d.own) == 0 && d.only == nil {
 		return nil, errors.New("it defines no message")
 	}
 	for _, p := range d.plans {
 		p.addRules(l.notes)
 	}
-	if d.only == nil {
-		setIndexes(d.top, nil, 0)
-	}
+	setIndexes(d.top, nil, 0)
 	return encoder{d}, nil
 }
 

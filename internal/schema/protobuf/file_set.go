@@ -39,16 +39,21 @@ func FromDescriptorSet(data []byte, message string) (*schema.Schema, error) {
 		}
 		set[file.GetName()] = &setFile{desc: file}
 	}
-	s, err := set.schemaOf(message)
+	found, err := set.find(message)
 	if err != nil {
 		return nil, err
 	}
-	_, err = Compile(s)
+	s, err := set.schemaOf(found.name, set.paths()...)
+	if err != nil { // other files may be too large, or lack imports
+		s, err = set.schemaOf(found.name, found.path)
+	}
 	if err != nil && set.lacksImport() {
 		return nil, fmt.Errorf("%w; give protoc --include_imports", err)
 	}
 	return s, err
 }
+
+func (set fileSet) paths() []string { return slices.Sorted(maps.Keys(set)) }
 
 func (set fileSet) lacksImport() bool {
 	for _, file := range set {
@@ -59,13 +64,9 @@ func (set fileSet) lacksImport() bool {
 	return false
 }
 
-// schemaOf returns the file that defines a message, with its imports.
-func (set fileSet) schemaOf(message string) (*schema.Schema, error) {
-	found, err := set.find(message)
-	if err != nil {
-		return nil, err
-	}
-	root, err := set.registered(found.path)
+// schemaOf returns a schema that imports some files. Besides the message, they can have its extensions, and the types in an Any.
+func (set fileSet) schemaOf(message string, paths ...string) (*schema.Schema, error) {
+	root, err := set.registered(&setFile{desc: &pb.FileDescriptorProto{Dependency: paths}})
 	if err != nil {
 		return nil, err
 	}
@@ -73,17 +74,17 @@ func (set fileSet) schemaOf(message string) (*schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Message = found.name
-	return s, nil
+	s.Message = message
+	_, err = Compile(s)
+	return s, err
 }
 
 // registered returns a file as a registry would have it.
-func (set fileSet) registered(path string) (schema.Registered[string], error) {
-	file := set[path]
-	r := schema.Registered[string]{Type: schema.Protobuf, Text: file.text}
+func (set fileSet) registered(file *setFile) (schema.Registered[*setFile], error) {
+	r := schema.Registered[*setFile]{Type: schema.Protobuf, Text: file.text}
 	for _, dependency := range file.desc.Dependency {
 		if set[dependency] != nil && !isStandard(dependency) {
-			r.Links = append(r.Links, schema.Link[string]{Name: dependency, To: dependency})
+			r.Links = append(r.Links, schema.Link[*setFile]{Name: dependency, To: set[dependency]})
 		}
 	}
 	if r.Text != "" {
@@ -122,7 +123,7 @@ func (set fileSet) find(name string) (definition, error) {
 	case len(fitting) > 1:
 		return definition{}, fmt.Errorf("name one message in full, as in FILE:%.100s; it has %s", fitting[0].name, list(fitting, nameOf))
 	case len(main) == 0:
-		return definition{}, errors.New("it defines no message")
+		return definition{}, errors.New("it defines no message; name an imported one, as in FILE:shop.Order")
 	}
 	return definition{}, fmt.Errorf("it has no message %.100q, but %s", name, list(main, nameOf))
 }
@@ -144,7 +145,7 @@ func (set fileSet) definitions() (all []definition) {
 			}
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(set)) {
+	for _, path := range set.paths() {
 		file := set[path].desc
 		add(path, protoreflect.FullName(file.GetPackage()), file.MessageType, !imported[path])
 	}

@@ -16,8 +16,11 @@ import (
 	"klogfs/internal/schema"
 )
 
+// mainPath stands for the file that the user has named, whose path within its project is unknown.
+const mainPath = "(file)"
+
 // FromSource returns the schema of a message in a .proto file or its imports. It refuses what protoc refuses, with the file and the
-// line. But an import may be missing if only options need it. find returns the file for an import, or fs.ErrNotExist.
+// line. But an import may be missing if only options and services need it. find returns the file for an import, or fs.ErrNotExist.
 func FromSource(root schema.Source, message string, find func(path string) (schema.Source, error)) (_ *schema.Schema, err error) {
 	defer func() {
 		if recover() != nil {
@@ -25,16 +28,17 @@ func FromSource(root schema.Source, message string, find func(path string) (sche
 		}
 	}()
 	c := &collector{find: find, set: fileSet{}, parsed: map[string]protoparser.Result{}}
-	if err := c.add(rootPath, root); err != nil {
+	if err := c.add(mainPath, root); err != nil {
 		return nil, err
 	}
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	s, err := c.set.schemaOf(message)
-	if err == nil {
-		_, err = Compile(s)
+	found, err := c.set.find(message)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", root.Path, err)
 	}
+	s, err := c.set.schemaOf(found.name, mainPath)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", root.Path, err)
 	}
@@ -92,7 +96,7 @@ func (c *collector) addImport(path string) error {
 // check links the files as protoc does. A loader lets more pass, and knows no lines.
 func (c *collector) check() error {
 	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(c), MaxParallelism: 1}
-	_, err := compiler.Compile(context.Background(), rootPath)
+	_, err := compiler.Compile(context.Background(), mainPath)
 	if at, ok := errors.AsType[reporter.ErrorWithPos](err); ok {
 		err = fmt.Errorf("%s: %w", at.GetPosition().Filename, withLine(at))
 	}
@@ -114,6 +118,7 @@ func (c *collector) FindFileByPath(path string) (protocompile.SearchResult, erro
 	}
 	result = protoparser.Clone(result)
 	file := result.FileDescriptorProto()
+	file.Service = nil
 	dropImports(file, func(path string) bool { return c.set[path] == nil })
 	return protocompile.SearchResult{ParseResult: result}, protorange.Range(file.ProtoReflect(), dropCustomOptions)
 }

@@ -40,7 +40,8 @@ func (l *loader) compile(s *schema.Schema) (_ *decoder, err error) {
 	}
 	others := slices.DeleteFunc(l.loaded, func(file protoreflect.FileDescriptor) bool { return file == own })
 	d := newDecoder(append(others, own)...)
-	if len(d.top) == 0 {
+	d.only = d.plans[protoreflect.FullName(s.Message)]
+	if len(d.top) == 0 && d.only == nil {
 		return nil, errors.New("it defines no message")
 	}
 	d.tokens, d.hasEntries = l.tokens, len(l.unwritten) > 0
@@ -48,10 +49,7 @@ func (l *loader) compile(s *schema.Schema) (_ *decoder, err error) {
 		p.written = slices.DeleteFunc(slices.Clone(p.nested), func(n *plan) bool { return l.unwritten[n.desc.FullName()] })
 	}
 	d.listOwn(d.top)
-	if s.Message != "" {
-		d.only, err = d.findOwn("."+s.Message, false)
-	}
-	return d, err
+	return d, nil
 }
 
 // Memory implements schema.Decoder.
@@ -67,6 +65,7 @@ func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	r := renderers.Get().(*renderer)
 	defer r.release()
 	r.decoder, r.w = d, w
+	r.isStrict = d.only != nil
 	top, m, err := r.readPayload(p)
 	if err != nil {
 		return err

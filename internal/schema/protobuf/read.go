@@ -33,6 +33,7 @@ type reader struct {
 	values, messages int    // how many were read
 	anyBytes         int    // how many more bytes may be unpacked from messages of type Any
 	notUTF8          *field // the first one with a string that it must not have
+	isStrict         bool   // see strict.go
 }
 
 // read reads the message in data[from:to]. It returns a limitError if there is too much in it.
@@ -132,6 +133,9 @@ func (r *reader) readValue(p *plan, f *field, b []byte, at, level int) (next int
 			return 0, p.damaged(f.number)
 		}
 		bits, next = numberBits(f.kind, v), at+n
+		if r.isStrict {
+			err = f.checkRange(v)
+		}
 	}
 	if err != nil {
 		return 0, err
@@ -153,6 +157,11 @@ func (r *reader) readPacked(p *plan, f *field, b []byte, at int) (int, error) {
 		v, n := consumeNumber(f.wire, b[at:next])
 		if n < 0 {
 			return 0, p.damaged(f.number)
+		}
+		if r.isStrict {
+			if err := f.checkRange(v); err != nil {
+				return 0, err
+			}
 		}
 		r.add(value{f.rank, f.slot, numberBits(f.kind, v)})
 		at += n

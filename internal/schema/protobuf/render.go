@@ -68,6 +68,11 @@ func (r *renderer) message(p *plan, m message) error {
 
 // fields writes the fields of a message into an open object. The time doesn't grow with the fields that aren't shown.
 func (r *renderer) fields(p *plan, m message) error {
+	if r.isStrict {
+		if err := p.checkRequired(m); err != nil {
+			return err
+		}
+	}
 	for always := p.always; ; {
 		var f *field
 		var values []value
@@ -80,8 +85,12 @@ func (r *renderer) fields(p *plan, m message) error {
 			r.unknown(m)
 			return nil
 		default:
+			count := len(m)
 			values, m = m.cut()
 			f = p.fields[values[0].rank]
+			if count > len(m)+1 && !f.repeated {
+				r.w.Doubt = "repeats a field or a oneof that the schema has only once, so the last one counts"
+			}
 		}
 		if !f.presence {
 			always = always[1:]
@@ -100,7 +109,7 @@ func (r *renderer) unknown(values []value) {
 		all = append(all, r.bytes(v)...)
 	}
 	r.comma()
-	r.w.HasUnknown = true
+	r.w.Doubt = `has fields that the schema lacks, which are in "@unknown"`
 	r.w.Raw(`"@unknown":`)
 	r.w.Bytes(all)
 }

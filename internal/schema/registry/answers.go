@@ -33,8 +33,8 @@ type answer struct {
 
 	decoder shortcut[schema.Decoder]
 	encoder shortcut[schema.Encoder]
-	// These are set after a warning: of a record that isn't decoded, and of one with unknown fields.
-	logged, loggedUnknown atomic.Bool
+	// These are set after a warning: of a record that isn't decoded, and of one that seems to have another schema.
+	logged, loggedDoubt atomic.Bool
 }
 
 func newAnswer(id schema.ID, s *schema.Schema, err error) *answer {

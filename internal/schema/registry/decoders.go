@@ -53,8 +53,8 @@ type payload struct {
 	// about and marks are as in a field.
 	about *[]byte
 	marks *schema.Marks
-	// hasUnknown is set by decode, as in a schema.Writer.
-	hasUnknown bool
+	// doubt is set by decode, as in a schema.Writer.
+	doubt string
 }
 
 // decode appends a payload as JSON. If it fails, it returns dst without changes.
@@ -87,7 +87,7 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	if err == nil && p.about != nil {
 		*p.about = appendChoice(*p.about, a, w.Variant)
 	}
-	p.hasUnknown = w.HasUnknown
+	p.doubt = w.Doubt
 	text := w.B
 	w.B = nil
 	w.Marks = nil

@@ -56,10 +56,11 @@ func (e *Encoder) complete(c Choice, s *side) Choice {
 	}
 	c.Message = cmp.Or(own.Message, c.Message)
 	c.AvroJSON = c.AvroJSON || own.AvroJSON
-	if own.hasSchema() {
-		c.ID, c.Subject, c.simple = own.ID, own.Subject, ""
-		c.file = ""
-	} else if !c.hasSchema() && c.file == "" {
+	switch {
+	case own.hasSchema(), e.fileOf(s) != nil: // find takes the file if there is neither ID nor subject
+		c.ID, c.Subject = own.ID, own.Subject
+		c.simple, c.file = "", ""
+	case !c.hasSchema() && c.file == "":
 		c.simple = cmp.Or(c.simple, number)
 	}
 	return c

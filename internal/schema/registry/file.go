@@ -54,8 +54,8 @@ func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) 
 	p.Data = f.data
 	text, err := e.r.decoders.decode(dst, from.file, p)
 	if err == nil {
-		if p.hasUnknown {
-			e.warnOfUnknown(from.file, f)
+		if p.doubt != "" {
+			e.warnOfDoubt(from.file, f, p.doubt)
 		}
 		return text, nil
 	}
@@ -70,13 +70,12 @@ func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) 
 	return dst, err
 }
 
-// warnOfUnknown is needed because a filter or a count doesn't show the unknown fields.
-func (e *edition) warnOfUnknown(file *answer, f *field) {
-	if file.loggedUnknown.Load() || file.loggedUnknown.Swap(true) {
+// warnOfDoubt is needed even for unknown fields, because a filter or a count doesn't show them.
+func (e *edition) warnOfDoubt(file *answer, f *field, doubt string) {
+	if file.loggedDoubt.Load() || file.loggedDoubt.Swap(true) {
 		return
 	}
-	cause := fmt.Sprintf(`the %s has fields that %s in %s lacks, or has with another type; they are in "@unknown"; `+
-		"check that the schema is the producer's", f.name, file.schema.Message, file.name)
+	cause := fmt.Sprintf("the %s %s; check that %s in %s is the producer's schema", f.name, doubt, file.schema.Message, file.name)
 	e.r.opts.Log.Warn("records not fully decoded",
 		slog.String("partition", e.tp.String()), slog.Int64("offset", f.r.Offset), slog.String("cause", cause))
 }
@@ -108,7 +107,7 @@ func (e *Encoder) appendByFile(buf []byte, r *format.ProducerRecord, s *side, v 
 		return buf, fmt.Errorf("%w: --%s-message is for a registry; with --decode, write FILE:MESSAGE", format.ErrNoSchema, s.name)
 	}
 	if i := lastHeader(r.Headers, s.header); i >= 0 && r.Headers[i].Value != nil {
-		return buf, fmt.Errorf("%w: the header %s names another one than --decode; remove the header, or name it in decoded.%s", format.ErrNoSchema, s.header, s.about)
+		return buf, fmt.Errorf("%w: the header %s names another one than --decode; remove the header", format.ErrNoSchema, s.header)
 	}
 	variant.Message = "" // the line's is that of the topic where it was read
 	return e.appendPayload(buf, e.fileOf(s), v, variant)

@@ -15,27 +15,39 @@ import (
 	"klogfs/internal/schema"
 )
 
-// protoImports returns a function that finds the imports of a file. Their paths begin at the root of a project. Unless the user names
-// that, it is the working directory, the file's directory, or one above it.
+// protoImports returns a function that finds the imports of a file. Their paths begin at the root of a project. Unless that is an
+// import path, it is the file's directory, one above it, or the working directory.
 func protoImports(file string, importPaths []string) func(string) (schema.Source, error) {
-	roots := importPaths
-	if len(roots) == 0 {
-		roots = append(ancestors(file), ".")
-	}
+	nearby := append(ancestors(file), ".")
 	return func(path string) (schema.Source, error) {
-		var found []schema.Source
-		for _, root := range roots {
-			source, err := readSource(filepath.Join(root, path))
-			switch {
-			case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
-			case err != nil, len(importPaths) > 0:
-				return source, err
-			default:
-				found = append(found, source)
-			}
+		found, err := readAll(importPaths, path)
+		if err != nil {
+			return schema.Source{}, err
 		}
-		return only(found, fs.ErrNotExist)
+		if len(found) > 0 {
+			return found[0], nil
+		}
+		found, err = readAll(nearby, path)
+		if err != nil {
+			return schema.Source{}, err
+		}
+		return only(found)
 	}
+}
+
+// readAll returns the files that have a path below any of some directories.
+func readAll(roots []string, path string) (found []schema.Source, _ error) {
+	for _, root := range roots {
+		source, err := readSource(filepath.Join(root, path))
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, source)
+	}
+	return found, nil
 }
 
 // ancestors returns the directory of a file, and all above it.
@@ -50,9 +62,9 @@ func ancestors(file string) []string {
 }
 
 // only returns the first of some files, unless they differ.
-func only(found []schema.Source, none error) (schema.Source, error) {
+func only(found []schema.Source) (schema.Source, error) {
 	if len(found) == 0 {
-		return schema.Source{}, none
+		return schema.Source{}, fs.ErrNotExist
 	}
 	for _, other := range found {
 		if other.Text != found[0].Text {
@@ -64,16 +76,13 @@ func only(found []schema.Source, none error) (schema.Source, error) {
 
 // avroImports returns a function that finds the file for a named type. Avro has no imports, so it looks into each .avsc file.
 func avroImports(file string, importPaths []string) func(...string) (schema.Source, error) {
-	dirs := importPaths
-	if len(dirs) == 0 {
-		dirs = []string{filepath.Dir(file)}
-	}
+	dirs := slices.Concat(importPaths, []string{filepath.Dir(file)})
 	var indexes []func() (avroIndex, error)
 	for _, dir := range dirs {
 		indexes = append(indexes, sync.OnceValues(func() (avroIndex, error) { return indexAvro(dir) }))
 	}
 	return func(names ...string) (schema.Source, error) {
-		none := fmt.Errorf("no .avsc file in %s defines it; correct the name, or give --import-path", strings.Join(dirs, ", "))
+		none := fmt.Errorf("no .avsc file in %s defines it at its top; correct the name, or give --import-path", strings.Join(dirs, ", "))
 		for _, read := range indexes {
 			index, err := read()
 			if err != nil {
@@ -81,7 +90,7 @@ func avroImports(file string, importPaths []string) func(...string) (schema.Sour
 			}
 			for _, name := range names {
 				if found := index.byName[name]; found != nil {
-					return only(found, nil)
+					return only(found)
 				}
 			}
 			if index.unread != "" {
@@ -104,7 +113,7 @@ func indexAvro(dir string) (avroIndex, error) {
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !strings.EqualFold(filepath.Ext(e.Name()), ".avsc") })
 	index := avroIndex{byName: map[string][]schema.Source{}}
 	for _, entry := range entries {
-		source, err := readSource(filepath.Join(dir, entry.Name()))
+		source, err := readAvro(filepath.Join(dir, entry.Name()))
 		if err != nil || !json.Valid([]byte(source.Text)) {
 			index.unread = source.Path
 		}

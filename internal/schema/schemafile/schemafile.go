@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/avro"
@@ -15,8 +16,7 @@ import (
 // maxSetSize limits a descriptor set, which may have all files of a company.
 const maxSetSize = 64 << 20
 
-// Read returns the schema for FILE or FILE:TYPE. Imports are searched in the importPaths, in their order. Without any, they are searched
-// near the file.
+// Read returns the schema for FILE or FILE:TYPE. Imports are searched in the importPaths, in their order, and then near the file.
 func Read(given string, importPaths []string) (*schema.Schema, error) {
 	path, typeName := given, ""
 	if i := strings.LastIndexByte(given, ':'); i >= 0 && !strings.Contains(given[i:], "/") {
@@ -31,18 +31,21 @@ func Read(given string, importPaths []string) (*schema.Schema, error) {
 }
 
 func read(path, typeName string, importPaths []string) (*schema.Schema, error) {
-	extension := strings.ToLower(filepath.Ext(path))
-	if extension != ".proto" && extension != ".avsc" && extension != ".json" {
-		return readDescriptorSet(path, typeName)
-	}
-	root, err := readSource(path)
-	if err != nil {
-		return nil, err
-	}
-	if extension == ".proto" {
+	switch strings.ToLower(filepath.Ext(path)) {
+	case ".proto":
+		root, err := readSource(path)
+		if err != nil {
+			return nil, err
+		}
 		return protobuf.FromSource(root, typeName, protoImports(path, importPaths))
+	case ".avsc", ".json":
+		root, err := readAvro(path)
+		if err != nil {
+			return nil, err
+		}
+		return avro.FromSource(root, typeName, avroImports(path, importPaths))
 	}
-	return avro.FromSource(root, typeName, avroImports(path, importPaths))
+	return readDescriptorSet(path, typeName)
 }
 
 func readDescriptorSet(path, message string) (*schema.Schema, error) {
@@ -60,4 +63,18 @@ func readDescriptorSet(path, message string) (*schema.Schema, error) {
 func readSource(path string) (schema.Source, error) {
 	text, err := usertext.ReadFile(path, schema.MaxSize)
 	return schema.Source{Path: path, Text: string(text)}, err
+}
+
+var stringOrComment = lazy.Regexp(`"(?:[^"\\\n]|\\.)*"|//.*|/\*(?s:.*?)\*/`)
+
+// readAvro leaves out comments, which Avro's Java library allows. Lines keep their numbers.
+func readAvro(path string) (schema.Source, error) {
+	source, err := readSource(path)
+	source.Text = stringOrComment().ReplaceAllStringFunc(source.Text, func(found string) string {
+		if found[0] == '"' {
+			return found
+		}
+		return " " + strings.Repeat("\n", strings.Count(found, "\n"))
+	})
+	return source, err
 }

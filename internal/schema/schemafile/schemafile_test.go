@@ -1,6 +1,7 @@
 package schemafile_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -59,16 +60,18 @@ func TestRead(t *testing.T) {
 		given       string
 		importPaths []string
 	}{
-		"the only message":       {files{"a/shop/o.proto": order, "a/shop/id.proto": id}, "a/shop/o.proto", nil},
-		"a short name":           {files{"o.proto": order, "shop/id.proto": id}, "o.proto:Order", nil},
-		"the working directory":  {files{"a/o.proto": order, "shop/id.proto": id}, "a/o.proto:.shop.Order", nil},
-		"the first import path":  {files{"o.proto": order, "b/shop/id.proto": id, "c/shop/id.proto": "bad"}, "o.proto", []string{"b", "c"}},
-		"a missing option":       {files{"o.proto": options, "shop/id.proto": id}, "o.proto", nil},
-		"saved on Windows":       {files{"a:b/O.PROTO": saved(order), "a:b/shop/id.proto": saved(id)}, "a:b/O.PROTO", nil},
-		"Avro beside its type":   {files{"o.avsc": record, "x.avsc": avroID, "bad.avsc": "{"}, "o.avsc", nil},
-		"Avro's import path":     {files{"o.json": record, "b/x.avsc": "[" + avroID + "]"}, "o.json", []string{"b"}},
-		"Avro's type of a list":  {files{"o.avsc": "[" + avroID + "," + record + "]"}, "o.avsc:Order", nil},
-		"Avro saved on Windows":  {files{"O.AVSC": saved(record), "X.AVSC": saved(avroID)}, "O.AVSC", nil},
+		"the only message":      {files{"a/shop/o.proto": order, "a/shop/id.proto": id}, "a/shop/o.proto", nil},
+		"a short name":          {files{"o.proto": order, "shop/id.proto": id}, "o.proto:Order", nil},
+		"the working directory": {files{"a/o.proto": order, "shop/id.proto": id}, "a/o.proto:.shop.Order", nil},
+		"the first import path": {files{"o.proto": order, "b/shop/id.proto": id, "c/shop/id.proto": "bad"}, "o.proto", []string{"b", "c"}},
+		"a missing option":      {files{"o.proto": options, "shop/id.proto": id}, "o.proto", nil},
+		"a missing service":     {files{"o.proto": order + `import "no.proto"; service S { rpc R(No) returns (No); }`, "shop/id.proto": id}, "o.proto", []string{"shop"}},
+		"saved on Windows":      {files{"a:b/O.PROTO": saved(order), "a:b/shop/id.proto": saved(id)}, "a:b/O.PROTO", nil},
+		"Avro beside its type":  {files{"o.avsc": record, "x.avsc": avroID, "bad.avsc": "{"}, "o.avsc", nil},
+		"Avro's import path":    {files{"o.json": record, "b/x.avsc": "[" + avroID + "]"}, "o.json", []string{"b"}},
+		"Avro's type of a list": {files{"o.avsc": "[" + avroID + "," + record + "]"}, "o.avsc:Order", nil},
+		"Avro with comments":    {files{"o.avsc": "/* a\n\"b */" + record + "// c", "x.avsc": `{"doc": "//",` + avroID[1:]}, "o.avsc", nil},
+		"Avro saved on Windows": {files{"O.AVSC": saved(record), "X.AVSC": saved(avroID)}, "O.AVSC", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := read(t, c.files, c.given, c.importPaths)
@@ -86,6 +89,42 @@ func TestRead(t *testing.T) {
 				t.Errorf("got %s, %v", w.B, err)
 			}
 		})
+	}
+}
+
+// TestWrongMessage checks that a payload of another message doesn't lose a part of itself in silence.
+func TestWrongMessage(t *testing.T) {
+	const text = `syntax = "proto2"; import "base.proto"; import "google/protobuf/any.proto";
+		extend Base { optional int32 more = 9; } message Paid { required int32 n = 1; }`
+	const base = `syntax = "proto2"; import "google/protobuf/any.proto";
+		message Base { optional int32 i = 1; optional bool b = 2; repeated sint32 s = 3; optional google.protobuf.Any any = 4;
+			oneof o { int32 x = 5; int32 y = 6; } extensions 9; }`
+	s, err := read(t, files{"o.proto": text, "base.proto": base}, "o.proto:Base", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	decoder, err := registry.Compile(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for payload, want := range map[string]string{
+		"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01": `{"i":-1,"s":[]} <nil> $`,
+		"\x48\x07":                               `{"s":[],"[more]":7} <nil> $`,
+		"\x22\x0c\x0a\x06x/Paid\x12\x02\x08\x07": `"n":7}} <nil> $`,
+		"\x08\x80\x80\x80\x80\x10":               "field Base.i has 4294967296, which is no int32",
+		"\x10\x07":                               "field Base.b has 7, which is no bool",
+		"\x1a\x05\x80\x80\x80\x80\x10":           "which is no sint32",
+		"\x22\x08\x0a\x06x/Paid":                 "message Paid lacks a required field",
+		"\x08\x01\x08\x02":                       "<nil> repeats a field",
+		"\x28\x01\x30\x02":                       "<nil> repeats a field",
+		"\x0a\x00":                               `"@unknown":"CgA="} <nil> has fields that the schema lacks`,
+	} {
+		p := schema.Payload{Data: []byte(payload)}
+		w := schema.NewWriter(nil, p)
+		err := decoder.Decode(&w, p)
+		if got := fmt.Sprintf("%s %v %s$", w.B, err, w.Doubt); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", payload, got, want)
+		}
 	}
 }
 
@@ -107,7 +146,7 @@ func TestRefusals(t *testing.T) {
 		{files{"o.proto": "\xff\xfes\x00y\x00"}, "o.proto", `o.proto: the text is UTF-16`},
 		{files{"o.proto": strings.Repeat(" ", schema.MaxSize+1)}, "o.proto", `o.proto: over the limit of 4 MiB`},
 		{files{"o.txt": id}, "o.txt", `^o.txt: it is no descriptor set`},
-		{files{"o.desc": setOf(t)}, "o.desc", `^o.desc: import "id.proto" .*--include_imports$`},
+		{files{"o.desc": setOf(t)}, "o.desc", `^o.desc: .*import "id.proto" .*--include_imports$`},
 		{files{"o.avsc": "{\n\"type\": \"int\",\n}"}, "o.avsc", `^o.avsc: line 3: not JSON`},
 		{files{"o.avsc": record}, "o.avsc", `^o.avsc: line 3: unknown type "ID": no .avsc file in . defines it`},
 		{files{"o.avsc": record, "x.avsc": "{"}, "o.avsc", `x.avsc can't be read as a schema$`},

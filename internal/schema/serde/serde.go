@@ -73,11 +73,18 @@ func (all *Rules) Add(text string) error {
 	if _, err := path.Match(topics, ""); err != nil || topics == "" || strings.Contains(topics, ",") {
 		return fmt.Errorf("%q is neither a topic nor a pattern such as 'orders-*'", topics)
 	}
+	var given Options
 	for name := range strings.SplitSeq(names, ",") {
 		r, err := parseRule(strings.TrimSpace(name))
 		if err != nil {
 			return err
 		}
+		var own Options
+		r.set(&own)
+		if own.ValueFile != "" && given.ValueFile != "" || own.KeyFile != "" && given.KeyFile != "" {
+			return fmt.Errorf("%q has two files for keys or for values; write key: before only the one for keys", text)
+		}
+		r.set(&given)
 		r.topics = topics
 		*all = append(*all, r)
 	}

@@ -131,6 +131,7 @@ func (t *picked) add(records *batch.Records, only logstore.Selection) error {
 			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasKeyHeader: hasKeyHeader(&r),
 			HasValueSchema: t.keepsAll && schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil,
 			MayHaveValueID: mayHaveValueID(&r),
+			IsBinary:       isBinary(r.Value),
 		})
 		t.keyBytes += len(r.Key)
 		for len(t.records) > firstOffsets || t.keyBytes > mostKeyBytes && len(t.records) > 1 {

@@ -35,6 +35,8 @@ type Record struct {
 	HasValueSchema bool
 	// MayHaveValueID is set if the value seems to have the ID of any registry, wherever the record is.
 	MayHaveValueID bool
+	// IsBinary is set if the value begins with other data than text.
+	IsBinary bool
 }
 
 // A search says which records of a topic are read.

@@ -29,8 +29,8 @@ func HaveSchemas(records []Record) bool {
 	return slices.ContainsFunc(records, func(r Record) bool { return r.HasValueSchema })
 }
 
-// CheckFor lets an encoder of a topic store plain JSON, if the newest values have no registry's header.
-func (r *Reader) CheckFor(ctx context.Context, encoder format.Encoder, topic string) {
+// AllowPlainJSON lets an encoder store JSON without a schema, if that fits in with the newest values of its topic.
+func (r *Reader) AllowPlainJSON(ctx context.Context, encoder format.Encoder, topic string) {
 	checker, ok := encoder.(interface{ CheckTopicWith(func() error) })
 	if !ok {
 		return
@@ -41,11 +41,33 @@ func (r *Reader) CheckFor(ctx context.Context, encoder format.Encoder, topic str
 		if err != nil {
 			return fmt.Errorf("the topic's newest records can't be read: %w", err)
 		}
-		if slices.ContainsFunc(newest, func(r Record) bool { return r.MayHaveValueID }) {
-			return errors.New("the topic's newest values have schema IDs")
-		}
-		return nil
+		return checkPlain(newest)
 	})
+}
+
+// checkPlain takes a few binary values for bad records, such as the one that is being repaired.
+func checkPlain(newest []Record) error {
+	binary, text := 0, 0
+	for _, r := range newest {
+		switch {
+		case r.MayHaveValueID:
+			return errors.New("the topic's newest values have schema IDs")
+		case r.IsBinary:
+			binary++
+		case !r.IsTombstone:
+			text++
+		}
+	}
+	if binary > text {
+		return errors.New("the topic's newest values are binary, and may need --decode")
+	}
+	return nil
+}
+
+func isBinary(value []byte) bool {
+	const start = 256
+	isControl := func(c byte) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' }
+	return slices.ContainsFunc(value[:min(len(value), start)], isControl)
 }
 
 func mayHaveValueID(r *batch.Record) bool {
