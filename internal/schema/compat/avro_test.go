@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	library "github.com/twmb/avro"
+
 	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
 )
@@ -62,5 +64,22 @@ func TestAvroLimits(t *testing.T) {
 		{chain, " " + chain, ok},
 	} {
 		expect(t, parse(schema.Avro, c.reader), parse(schema.Avro, c.writer), c.want)
+	}
+}
+
+// The branch that stands in for a default changes no verdict of the library.
+func TestAvroDefaultKeepsVerdict(t *testing.T) {
+	types := strings.Fields(`"null" "int" "long" "double" "string" "bytes" ["null","int"] ["string","long","null"]
+		{"type":"fixed","name":"F","size":0} {"type":"fixed","name":"F","size":1} {"type":"enum","name":"F","symbols":["A"]}
+		{"type":"array","items":"int"} {"type":"array","items":"long"} {"type":"map","values":"int"} "R"`)
+	types = append(types, namedRecord("S"), namedRecord("x.S", field("b", `"int"`)))
+	for _, reader := range types {
+		for _, writer := range types {
+			written, want := record(field("a", writer)), ok
+			if library.CheckCompatibility(library.MustParse(written), library.MustParse(record(field("a", reader)))) != nil {
+				want = no
+			}
+			expect(t, parse(schema.Avro, record(field("a", reader+`,"default":null`))), parse(schema.Avro, written), want)
+		}
 	}
 }
