@@ -107,7 +107,7 @@ func TestCompleteFromDefinitions(t *testing.T) {
 		"cat -o ^":                               "beginning end",
 		"cat --where ^":                          "",
 		"cat --header ^":                         "",
-		"cat --grep a --gr^":                     "--grace --grep",
+		"cat --grep a --gr^":                     "--grace --grep --group",
 		"cat -iv d^":                             "data/",
 		"cat x,d^":                               "x,data/",
 		"cat k^":                                 "kafka://",
