@@ -1,7 +1,9 @@
 """Produces a record of each type with Confluent's serializers and their defaults, and reads it with a new client."""
 
+import importlib
 import json
 import os
+import sys
 import tempfile
 from pathlib import Path
 from typing import Any
@@ -13,8 +15,6 @@ from confluent_kafka.schema_registry.error import SchemaRegistryError
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import descriptor_pool, message_factory
-from google.protobuf.descriptor_pb2 import FileDescriptorSet
 from grpc_tools import protoc
 
 BROKERS = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
@@ -40,10 +40,9 @@ def compile_order() -> Any:
         Path(temp, "shop").mkdir()
         for name, text in PROTOS.items():
             Path(temp, name).write_text(text)
-        assert protoc.main(["protoc", f"-I{temp}", f"-o{temp}/out", *PROTOS]) == 0
-        for file in FileDescriptorSet.FromString(Path(temp, "out").read_bytes()).file:
-            descriptor_pool.Default().AddSerializedFile(file.SerializeToString())
-    return message_factory.GetMessageClass(descriptor_pool.Default().FindMessageTypeByName("shop.Order"))
+        assert protoc.main(["protoc", f"-I{temp}", f"--python_out={temp}", *PROTOS]) == 0
+        sys.path.append(temp)
+        return importlib.import_module("order_pb2").Order
 
 
 def round_trip(topic: str, value: Any, serializer: Any, deserializer: Any) -> None:
