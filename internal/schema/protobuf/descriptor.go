@@ -103,6 +103,7 @@ func (f sourceFiles) FindFileByPath(path string) (protocompile.SearchResult, err
 		return protocompile.SearchResult{}, err
 	}
 	file.Name = &path
+	addJSONNames(file.MessageType)
 	if f.lenient {
 		dropImports(file, f.lacks)
 		err = protorange.Range(file.ProtoReflect(), dropCustomOptions)
@@ -146,4 +147,27 @@ func dropCustomOptions(path protopath.Values) error {
 		}
 	}
 	return nil
+}
+
+// addJSONNames adds the names that generated code leaves out of its descriptors. The compiler would take them for empty ones.
+func addJSONNames(messages []*pb.DescriptorProto) {
+	for _, m := range messages {
+		for _, field := range m.Field {
+			if field.JsonName == nil {
+				field.JsonName = new(UsualJSONName(field.GetName()))
+			}
+		}
+		addJSONNames(m.NestedType)
+	}
+}
+
+// UsualJSONName returns the name in JSON of a field without the option json_name.
+func UsualJSONName(field string) string {
+	words := strings.Split(field, "_")
+	for i, word := range words {
+		if i > 0 && word != "" {
+			words[i] = strings.ToUpper(word[:1]) + word[1:]
+		}
+	}
+	return strings.Join(words, "")
 }

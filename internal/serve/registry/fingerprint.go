@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -134,11 +133,5 @@ func plainField(field protoreflect.FieldDescriptor, value protoreflect.Value) st
 // hasUsualJSONName reports whether a field has the name in JSON that a compiler gives it.
 func hasUsualJSONName(m protoreflect.Message) bool {
 	field, _ := m.Interface().(*descriptorpb.FieldDescriptorProto) // only a field has such a name
-	words := strings.Split(field.GetName(), "_")
-	for i, word := range words {
-		if i > 0 && word != "" {
-			words[i] = strings.ToUpper(word[:1]) + word[1:]
-		}
-	}
-	return field.GetJsonName() == strings.Join(words, "")
+	return field.GetJsonName() == protobuf.UsualJSONName(field.GetName())
 }
