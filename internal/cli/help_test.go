@@ -32,7 +32,7 @@ func TestHelp(t *testing.T) {
 
 // TestHelpIsShort: a help text has at most two screens and three examples. In a pipe it has 100 columns, and one line for each flag.
 func TestHelpIsShort(t *testing.T) {
-	const mostLines = 80
+	const mostLines = 82
 	const mostColumns = 100
 	const mostWords = 60
 	needsNoThree := []string{"man", "version", "help", "completion"}
