@@ -170,6 +170,9 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	if !opts.Format.Decodes() && opts.Filter.Where == nil && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))
 	}
+	if schemas.Serdes().HasFilesOnlyForOthers(opts.Topics.Has) {
+		out.report(errors.New("--decode names no file for these topics: correct the name before the ="))
+	}
 	s := search.New(in, opts, out)
 	out.search.Store(s)
 	found, err = s.Run(ctx)

@@ -98,7 +98,8 @@ func produceAction(c *cli.Context) error {
 		return err
 	}
 	defer schemas.Close()
-	if schemas.HasFilesOnlyForOthers(topic) {
+	own := schemas.Serdes().For(topic)
+	if own.KeyFile == "" && own.ValueFile == "" && len(schemas.Serdes().Files()) > 0 {
 		return usage("--decode names no file for the topic %s: correct the name before the =", topic)
 	}
 	var result load.Result

@@ -73,7 +73,7 @@ func (e *Encoder) latest(name schemaName, mayLack bool) (int32, error) {
 	case found.ID == 0 && mayLack:
 		return 0, nil
 	case found.NoRegistry != "":
-		return 0, noSubjectError(fmt.Sprintf("subject %.100q: %s", subject, found.NoRegistry))
+		return 0, noSubjectError(fmt.Sprintf("subject %.100q: %s; for a schema in a file, give --decode", subject, found.NoRegistry))
 	case found.ID == 0:
 		return 0, missingSubject(subject, name.side, found.Candidates)
 	case found.NotForKeys && name.side == keySide, found.NotForValues && name.side == valueSide:

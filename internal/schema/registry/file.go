@@ -7,6 +7,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 	"klogfs/internal/schema/value"
 	"klogfs/logstore/format"
 )
@@ -21,11 +22,8 @@ func fileAnswers(schemas map[string]*schema.Schema) map[string]*answer {
 	return files
 }
 
-// HasFilesOnlyForOthers reports whether the user has named files, but none for a topic.
-func (r *Registry) HasFilesOnlyForOthers(topic string) bool {
-	o := r.opts.Serdes.For(topic)
-	return len(r.files) > 0 && o.KeyFile == "" && o.ValueFile == ""
-}
+// Serdes returns the user's rules.
+func (r *Registry) Serdes() serde.Rules { return r.opts.Serdes }
 
 func (e *edition) hasFile() bool { return e.keys.file != nil || e.values.file != nil }
 

@@ -125,6 +125,12 @@ func (all Rules) Files() (files []string) {
 	return files
 }
 
+// HasFilesOnlyForOthers reports whether there are files, but only for topics that the caller doesn't read.
+func (all Rules) HasFilesOnlyForOthers(reads func(topic string) bool) bool {
+	mayApply := func(r rule) bool { return r.file != "" && (reads(r.topics) || strings.ContainsAny(r.topics, `*?[\`)) }
+	return len(all.Files()) > 0 && !slices.ContainsFunc(all, mayApply)
+}
+
 // For returns the options of a topic.
 func (all Rules) For(topic string) (o Options) {
 	for _, r := range all {
