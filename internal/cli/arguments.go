@@ -38,6 +38,8 @@ type givenFlag struct {
 	hasValue    bool
 	// next is the word after a flag without a value, if that word is an argument.
 	next string
+	// afterValue is the word after a flag's value.
+	afterValue string
 }
 
 // parseLine finds the command that words name, and sorts them.
@@ -107,6 +109,9 @@ func sortWords(root, command *cli.Command, words []string) commandLine {
 			}
 			if !given.hasValue && i+1 < len(words) && !isFlag(words[i+1]) {
 				given.next = words[i+1]
+			}
+			if given.hasValue && i+1 < len(words) {
+				given.afterValue = words[i+1]
 			}
 			line.flags = append(line.flags, given)
 		}

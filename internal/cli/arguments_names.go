@@ -38,7 +38,7 @@ func (l commandLine) withNamesAsFlags() commandLine {
 	if !takesSeveral {
 		names = names[:1]
 	}
-	if slices.ContainsFunc(names, isAddress) {
+	if slices.ContainsFunc(names, isAddress) || flag == "group" && l.mayContinueValue(names[0]) {
 		return l
 	}
 	var flags []givenFlag
@@ -48,6 +48,13 @@ func (l commandLine) withNamesAsFlags() commandLine {
 	l.flags = append(flags, l.flags...)
 	l.arguments = slices.Concat(l.arguments[:first], l.arguments[first+len(names):])
 	return l
+}
+
+// mayContinueValue reports whether a word may belong to the flag before it, as in --since yesterday 23:00, or --topic a b.
+func (l commandLine) mayContinueValue(word string) bool {
+	return slices.ContainsFunc(l.flags, func(given givenFlag) bool {
+		return given.afterValue == word && !slices.Contains([]string{"bootstrap-server", "mount", "log-dirs"}, given.name)
+	})
 }
 
 // flagForNames returns the flag for which the arguments after SOURCE stand, or "". A command that changes something takes only

@@ -38,6 +38,8 @@ func TestNamesAsArguments(t *testing.T) {
 		{"groups describe list a b", 0, "\nb "},
 		{"groups list list a", exitUsage, `unexpected argument "a"`},
 		{"groups lsit list", exitUsage, "groups list SOURCE"},
+		{"groups reset-offsets list --topic orders --since yesterday 23:00", exitUsage, "give --group"},
+		{"groups reset-offsets list --topic orders a --to-latest", exitUsage, "give --group"},
 		{"groups delete list", exitUsage, "give --group"},
 		{"groups delete list a b", exitUsage, `unexpected argument "b"`},
 		{"groups delete list a --group b", exitUsage, `unexpected argument "a"`},

@@ -23,6 +23,7 @@ func pattern(text string) func() *regexp.Regexp {
 // Each pattern matches at the start of a text. For systemd, CR ends a line as LF does.
 var (
 	assignment = pattern(`[ \t]*(export[ \t]+)?([A-Za-z_]\w*)[ \t]*=`)
+	capitalKey = pattern(`[ \t]*([A-Z_]+)[ \t]*=`)
 	// Quotes count only before the unquoted part of a value.
 	quoted   = pattern(`(?:[ \t]|'[^']*'|"(?:[^"\\]|\\.)*")*`)
 	unquoted = pattern(`(?:[^\\\r\n]|\\.?)*`)
@@ -68,8 +69,25 @@ func checkEntry(text string, checkKey func(string) error) (int, error) {
 		if err := checkKey(match[2]); err != nil {
 			return 0, err
 		}
-		return checkValue(text, len(match[0]))
+		end, err := checkValue(text, len(match[0]))
+		if err != nil {
+			return end, err
+		}
+		return checkContinuation(text[:end], checkKey)
 	}
+}
+
+// checkContinuation is like checkEntry, for a whole assignment. Its value may have swallowed the next one.
+func checkContinuation(text string, checkKey func(string) error) (int, error) {
+	at := 0
+	for line := range strings.Lines(text) {
+		match := capitalKey().FindStringSubmatch(line)
+		if at > 0 && match != nil && checkKey(match[1]) == nil {
+			return at, errors.New("systemd takes this line for a part of the value above it: close its quote, or remove the \\ at its end")
+		}
+		at += len(line)
+	}
+	return at, nil
 }
 
 // checkComment is like checkEntry. Before version 254 of systemd, a backslash continues a comment.

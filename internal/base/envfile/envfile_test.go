@@ -52,6 +52,8 @@ var files = []struct {
 	{"\xff\xfeL\x00A\x00", 1},
 	{"A=\"a\nLAST=secret", 1},
 	{"A='a' '\nLAST=secret", 1},
+	{"A=a \\\nLAST=secret", 2},
+	{"A=\"a\nLAST=secret\nB=\"b c\"", 2},
 }
 
 func anyKey(string) error { return nil }

@@ -25,7 +25,7 @@ var clockLayouts = []string{
 // zoneSuffix matches a zone at the end. Its groups are the offset's hours and minutes. After an offset, Go adds the zone's
 // name and its monotonic clock, and Java the place.
 var zoneSuffix = sync.OnceValue(func() *regexp.Regexp {
-	const offset = `(?:UTC|GMT)?([+-](?:0\d|1[0-4]))(?::?([0-5]\d))?`
+	const offset = `(?:UTC|GMT)?([+-]0\d|\+1[0-4]|-1[0-2])(?::?([0-5]\d))?`
 	const additions = `(?: [A-Z]{3,5}| [+-]\d{2,4})?(?: M=[+-][\d.]+)?`
 	return regexp.MustCompile(` ?(?:Z|UTC|GMT|` + offset + additions + `)(?:\[[\w/+-]+\])?$`)
 })

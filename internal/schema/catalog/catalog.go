@@ -42,7 +42,7 @@ type Catalog struct {
 	live        liveVersions
 	removed     map[schema.Version]bool // by a tombstone
 	settings    map[setting]json.RawMessage
-	retired     map[int32]schema.ID // the GUID of each retired ID
+	retired     map[int32]string // the checksum for each retired ID
 	highestID   int32
 	sequence    int64 // the highest one of all keys
 	free        int   // bytes
@@ -80,7 +80,7 @@ func New() *Catalog {
 		byID: map[schema.ID][]int{}, byVersion: map[schema.Version][]int{}, names: map[name][]naming{},
 		definitions: map[contextID]*definition{}, texts: map[string]string{},
 		live: liveVersions{}, removed: map[schema.Version]bool{}, settings: map[setting]json.RawMessage{},
-		retired: map[int32]schema.ID{}, sequence: -1, free: maxMemory,
+		retired: map[int32]string{}, sequence: -1, free: maxMemory,
 	}
 }
 

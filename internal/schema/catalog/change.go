@@ -65,11 +65,11 @@ func Put(r Registration) Change {
 }
 
 // Remove returns the records that delete a version permanently.
-func Remove(r Registration) []Change { return []Change{Retire(r.ID, r.GUID), {Key: r.key()}} }
+func Remove(r Registration, sum string) []Change { return []Change{Retire(r.ID, sum), {Key: r.key()}} }
 
-// Retire returns the record that keeps an ID for the schema with a GUID. New schemas get higher IDs.
-func Retire(id int32, guid schema.ID) Change {
-	return Change{encode(retiredKey{Type: "NOOP", ID: id}), encode(retiredValue{guid.String()})}
+// Retire returns the record that keeps an ID for the schema with a checksum. New schemas get higher IDs.
+func Retire(id int32, sum string) Change {
+	return Change{encode(retiredKey{Type: "NOOP", ID: id}), encode(retiredValue{sum})}
 }
 
 // DeleteUpTo returns the record that marks a version and all earlier ones of its subject as deleted.

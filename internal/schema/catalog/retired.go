@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-
-	"klogfs/internal/schema"
 )
 
 // A tombstone and compaction leave no trace of a version, but records with its ID may still exist. So klogfs first writes a
@@ -18,7 +16,8 @@ type retiredKey struct {
 }
 
 type retiredValue struct {
-	GUID string `json:"guid"`
+	// Sum is a checksum of the schema that may get the ID again, or "" for none.
+	Sum string `json:"sum"`
 }
 
 // addRetired applies a record that retires an ID. It ignores other records.
@@ -33,20 +32,20 @@ func (c *Catalog) addRetired(key, value []byte) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.reserve(linkSize); err != nil {
+	if err := c.reserve(linkSize + len(v.Sum)); err != nil {
 		return err
 	}
-	c.retired[k.ID], _ = schema.ParseID(v.GUID) // no schema has the result of an error
+	c.retired[k.ID] = v.Sum
 	c.highestID = max(c.highestID, k.ID)
 	return nil
 }
 
-// Retired returns the GUID of an ID that a permanently deleted version has had.
-func (c *Catalog) Retired(id int32) (guid schema.ID, ok bool) {
+// Retired returns the checksum for an ID that a permanently deleted version has had.
+func (c *Catalog) Retired(id int32) (sum string, ok bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	guid, ok = c.retired[id]
-	return guid, ok
+	sum, ok = c.retired[id]
+	return sum, ok
 }
 
 // HighestID returns the highest ID that a schema has had in any context, or 0.

@@ -15,6 +15,9 @@ import (
 // defaultType stands in for each default. The library takes exponential time to check defaults, and registries don't check them.
 const defaultType = "klogfs.Default"
 
+// anyValue is a default that fits each type.
+type anyValue struct{}
+
 func checkAvro(found *findings, reader, writer *schema.Schema) error {
 	r, w, err := parseBoth(reader, writer, func(s *schema.Schema) (*library.Schema, error) { return parseAvro(s, s == reader) })
 	if err != nil {
@@ -54,7 +57,7 @@ func parseAvro(s *schema.Schema, isReader bool) (*library.Schema, error) {
 	for i, text := range append(texts, s.Text) {
 		field := object{"name": "#"}
 		if i < len(texts) {
-			field = object{"name": fmt.Sprintf("reference %d (reader: %t)", i, isReader), "default": nil}
+			field = object{"name": fmt.Sprintf("reference %d (reader: %t)", i, isReader), "default": anyValue{}}
 		}
 		var kind any
 		if err := json.Unmarshal([]byte(text), &kind); err != nil {
@@ -87,7 +90,7 @@ func simplifyFields(kind any, isReader bool) {
 		field := asObject(v)
 		simplifyFields(field["type"], isReader)
 		simple := object{"name": field["name"], "type": field["type"], "aliases": append([]any{}, asList(field["aliases"])...)}
-		if isReader && has(field, "default") {
+		if isReader && hasUsableDefault(field) {
 			branches, isUnion := field["type"].([]any)
 			if !isUnion {
 				branches = []any{field["type"]}
@@ -97,4 +100,40 @@ func simplifyFields(kind any, isReader bool) {
 		}
 		fields[i] = simple
 	}
+}
+
+// hasUsableDefault is false for a default of the wrong kind, such as null for a string. It can't fill an old record.
+func hasUsableDefault(field object) bool {
+	branches, isUnion := field["type"].([]any)
+	if !isUnion {
+		branches = []any{field["type"]}
+	}
+	return has(field, "default") && slices.ContainsFunc(branches, func(branch any) bool { return mayHold(branch, field["default"]) })
+}
+
+// mayHold reports whether a type can have a value, without looking into records, arrays and maps.
+func mayHold(kind, value any) bool {
+	if value == (anyValue{}) {
+		return true
+	}
+	if inner := asObject(kind)["type"]; inner != nil {
+		return mayHold(inner, value)
+	}
+	name, _ := kind.(string)
+	fits := value != nil // for the name of a type
+	switch name {
+	case "null":
+		fits = value == nil
+	case "boolean":
+		_, fits = value.(bool)
+	case "int", "long":
+		_, fits = value.(float64)
+	case "string", "bytes", "enum", "fixed":
+		_, fits = value.(string)
+	case "array":
+		_, fits = value.([]any)
+	case "record", "map":
+		_, fits = value.(object)
+	}
+	return fits
 }

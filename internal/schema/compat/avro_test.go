@@ -37,6 +37,7 @@ func TestAvro(t *testing.T) {
 		{"recursion", record(a, next), record(next), ok, no},
 		{"hyphen in a namespace", namedRecord("my-db.R", a), namedRecord("my-db.R"), ok, no},
 		{"bad default", record(field("a", `"int","default":null`)), record(a), ok, ok},
+		{"new field with a bad default", record(a), record(a, field("b", `"string","default":null`)), no, ok},
 		{"type with a default", record(field("a", `"int","default":1`)), record(field("a", `"long","default":1`)), ok, "no: can't read the writer's long"},
 		{"union with a default", record(), record(field("a", `["null","int"],"default":null`)), ok, ok},
 		{"default within an array", `{"type":"array","items":` + record() + "}", `{"type":"array","items":` + record(field("a", `"int","default":1`)) + "}", ok, ok},

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"klogfs/internal/schema"
 )
@@ -19,6 +20,8 @@ type jsonJudge struct {
 	*findings
 	// hasExactRef is set if a $ref stands where nothing may change.
 	hasExactRef bool
+	// documents has the names of the schema and its references.
+	documents []string
 }
 
 func checkJSON(found *findings, reader, writer *schema.Schema) error {
@@ -30,7 +33,7 @@ func checkJSON(found *findings, reader, writer *schema.Schema) error {
 	if len(shared) < min(len(r), len(w)) { // a $ref may find another name
 		return errors.New("the names of the references have changed")
 	}
-	j := jsonJudge{findings: found}
+	j := jsonJudge{findings: found, documents: shared}
 	for _, name := range shared {
 		if err := j.compare(name+"#", r[name], w[name], false); err != nil {
 			return err
@@ -72,6 +75,9 @@ func (j *jsonJudge) compare(path string, reader, writer any, exact bool) error {
 func (j *jsonJudge) compareKeyword(path, keyword string, r, w object, exact bool) error {
 	isRef := keyword == "$ref" || keyword == "$dynamicRef" || keyword == "$recursiveRef"
 	j.hasExactRef = j.hasExactRef || exact && isRef
+	if target, isText := r[keyword].(string); isRef && isText && !j.isPath(target) {
+		return fmt.Errorf("%s/%s names an $id or an anchor, which may have moved", path, keyword)
+	}
 	readers, writers := subschemas(keyword, r[keyword]), subschemas(keyword, w[keyword])
 	isDefinitions := keyword == "definitions" || keyword == "$defs" // a new one counts only where a $ref uses it
 	same := has(r, keyword) == has(w, keyword) && (readers != nil || reflect.DeepEqual(r[keyword], w[keyword]))
@@ -87,6 +93,12 @@ func (j *jsonJudge) compareKeyword(path, keyword string, r, w object, exact bool
 		return fmt.Errorf("%s/%s has changed", path, keyword)
 	}
 	return nil
+}
+
+// isPath reports whether the target of a $ref has the same path in both schemas.
+func (j *jsonJudge) isPath(target string) bool {
+	document, fragment, _ := strings.Cut(target, "#")
+	return slices.Contains(j.documents, document) && (fragment == "" || fragment[0] == '/')
 }
 
 // subschemas returns those in a keyword's value by their paths, or nil if the value is data.

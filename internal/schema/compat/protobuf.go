@@ -43,6 +43,7 @@ func checkProtobuf(found *findings, reader, writer *schema.Schema) error {
 	}
 	j := protoJudge{findings: found, seen: map[messagePair]bool{}}
 	j.pairByName(r.Messages(), w.Messages())
+	j.compareExtensions(r, w)
 	for fields := 0; len(j.queue) > 0; j.queue = j.queue[1:] {
 		p := j.queue[0]
 		fields += 1 + p.reader.Fields().Len() + p.writer.Fields().Len() + p.writer.Messages().Len()
@@ -93,6 +94,40 @@ func (j *protoJudge) compareFields(readers, writers pr.FieldDescriptors) {
 			j.add("the reader lacks the required %s", describe(w))
 		}
 	}
+}
+
+// An extensionKey has the extended message, and the number of the field.
+type extensionKey struct {
+	message pr.FullName
+	number  pr.FieldNumber
+}
+
+func (j *protoJudge) compareExtensions(reader, writer scope) {
+	writers := map[extensionKey]pr.FieldDescriptor{}
+	for _, w := range extensionsOf(writer) {
+		writers[extensionKey{w.ContainingMessage().FullName(), w.Number()}] = w
+	}
+	for _, r := range extensionsOf(reader) {
+		if w := writers[extensionKey{r.ContainingMessage().FullName(), r.Number()}]; w != nil {
+			j.compareTypes(r, w)
+		}
+	}
+}
+
+// A scope is a file or a message.
+type scope interface {
+	Messages() pr.MessageDescriptors
+	Extensions() pr.ExtensionDescriptors
+}
+
+func extensionsOf(s scope) (all []pr.FieldDescriptor) {
+	for i := range s.Extensions().Len() {
+		all = append(all, s.Extensions().Get(i))
+	}
+	for i := range s.Messages().Len() {
+		all = append(all, extensionsOf(s.Messages().Get(i))...)
+	}
+	return all
 }
 
 func (j *protoJudge) compareTypes(r, w pr.FieldDescriptor) {

@@ -47,6 +47,7 @@ func TestProtobuf(t *testing.T) {
 	public := proto3 + `import public "i.proto";@i.proto `
 	const edition = `edition = "2023"; message M { int32 a = 1 `
 	testChanges(t, schema.Protobuf, []change{
+		{"extension", message2("extensions 5; extend M { optional int32 e = 5; }"), message2("extensions 5; extend M { optional string e = 5; }"), no, no},
 		{"added field", message(a), message(a + b), ok, ok},
 		{"renamed field", message(a), message("int32 z = 1;"), ok, ok},
 		{"new number", message(a), message("string a = 2;"), ok, ok},

@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 
 	"klogfs/internal/schema"
@@ -28,7 +30,7 @@ func (r *request) deleteVersion() (any, error) {
 		return nil, err
 	}
 	if permanent {
-		return v.Version.Number, r.store(subject, catalog.Remove(v)...)
+		return v.Version.Number, r.store(subject, r.removal(v)...)
 	}
 	v.Deleted = true
 	changes := []catalog.Change{catalog.Put(v)}
@@ -61,9 +63,23 @@ func (r *request) deleteSubject() (any, error) {
 	}
 	var changes []catalog.Change
 	for _, v := range versions {
-		changes = append(changes, catalog.Remove(v)...)
+		changes = append(changes, r.removal(v)...)
 	}
 	return numbersOf(versions), r.store(subject, changes...)
+}
+
+// removal returns the records that delete a version permanently. Only the same schema can later be imported with its ID.
+func (r *request) removal(v catalog.Registration) []catalog.Change {
+	resolved, err := r.Resolve(v)
+	if err != nil { // it has lost its meaning
+		return catalog.Remove(v, "")
+	}
+	return catalog.Remove(v, sumOf(v, resolved))
+}
+
+// sumOf covers the type and the texts of the references, which the GUID doesn't.
+func sumOf(v catalog.Registration, s *schema.Schema) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %q %q", v.DerivedGUID(), s.Type, s.References)))
 }
 
 // checkDeletable returns an error if the mode forbids deleting some versions of a subject, or if a schema refers to one.

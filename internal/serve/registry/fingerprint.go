@@ -76,7 +76,7 @@ func plainText(s *schema.Schema) (_ string, ok bool) {
 	}
 	value, ok := parseJSON(s.Text)
 	if s.Type == schema.Avro {
-		value = plainAvro(value)
+		value = plainAvro(value, "")
 	}
 	text, err := json.Marshal(value)
 	return string(text), ok && err == nil
@@ -119,8 +119,21 @@ func plainDescriptor(m protoreflect.Message) string {
 			parts = append(parts, plainField(field, value))
 		}
 	}
+	if message, ok := m.Interface().(*descriptorpb.DescriptorProto); ok {
+		parts = append(parts, oneofMembers(message)...)
+	}
 	slices.Sort(parts)
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
+}
+
+// oneofMembers names the oneof of each field, whose index depends on the order of declarations.
+func oneofMembers(m *descriptorpb.DescriptorProto) (members []string) {
+	for _, field := range m.Field {
+		if i := int(field.GetOneofIndex()); field.OneofIndex != nil && i >= 0 && i < len(m.OneofDecl) {
+			members = append(members, m.OneofDecl[i].GetName()+" has "+field.GetName())
+		}
+	}
+	return members
 }
 
 func plainField(field protoreflect.FieldDescriptor, value protoreflect.Value) string {

@@ -150,7 +150,7 @@ func (r *request) isWrittenAs(v catalog.Registration, text string) bool {
 		return false
 	}
 	if v.Type == schema.Avro { // Same compares the full names, but neither defaults nor documentation
-		return reflect.DeepEqual(plainAvro(a), plainAvro(b)) && meaning.Same(registered, other)
+		return reflect.DeepEqual(plainAvro(a, ""), plainAvro(b, "")) && meaning.Same(registered, other)
 	}
 	return reflect.DeepEqual(a, b)
 }
@@ -161,15 +161,16 @@ func countValues(text string) int {
 }
 
 // plainAvro returns the JSON of an Avro schema without namespaces, and without what Avro's library leaves out when it prints one.
-func plainAvro(node any) any {
+func plainAvro(node any, space string) any {
 	switch n := node.(type) {
 	case string:
 		return n[strings.LastIndexByte(n, '.')+1:]
 	case []any:
 		for i := range n {
-			n[i] = plainAvro(n[i])
+			n[i] = plainAvro(n[i], space)
 		}
 	case map[string]any:
+		space = qualifyAliases(n, space)
 		delete(n, "namespace")
 		if n["order"] == "ascending" {
 			delete(n, "order")
@@ -177,9 +178,9 @@ func plainAvro(node any) any {
 		if aliases, ok := n["aliases"].([]any); ok && len(aliases) == 0 {
 			delete(n, "aliases")
 		}
-		for _, key := range []string{"name", "aliases", "type", "fields", "items", "values"} {
+		for _, key := range []string{"name", "type", "fields", "items", "values"} {
 			if child, ok := n[key]; ok {
-				n[key] = plainAvro(child)
+				n[key] = plainAvro(child, space)
 			}
 		}
 		if len(n) == 1 && n["type"] != nil {
@@ -187,4 +188,25 @@ func plainAvro(node any) any {
 		}
 	}
 	return node
+}
+
+// qualifyAliases gives the aliases of a named type their full names. It returns the namespace within the object.
+func qualifyAliases(n map[string]any, space string) string {
+	if kind, _ := n["type"].(string); !slices.Contains([]string{"record", "error", "enum", "fixed"}, kind) {
+		return space
+	}
+	if own, ok := n["namespace"].(string); ok {
+		space = own
+	}
+	name, _ := n["name"].(string)
+	if i := strings.LastIndexByte(name, '.'); i >= 0 {
+		space = name[:i]
+	}
+	aliases, _ := n["aliases"].([]any)
+	for i, alias := range aliases {
+		if short, ok := alias.(string); ok && !strings.Contains(short, ".") {
+			aliases[i] = space + "." + short
+		}
+	}
+	return space
 }

@@ -162,7 +162,7 @@ func (r *request) admitImport(c *candidate) (err error) {
 	taken := refuse(codeNotPermitted, "the ID %d belongs to another schema, or did so: give another ID", c.ID)
 	holders := r.holdersOf(c.ID)
 	if len(holders) == 0 {
-		if guid, isRetired := r.Retired(c.ID); isRetired && guid != c.DerivedGUID() {
+		if sum, isRetired := r.Retired(c.ID); isRetired && sum != sumOf(c.Registration, c.resolved) {
 			return taken
 		}
 		return nil

@@ -74,6 +74,20 @@ func TestRegister(t *testing.T) {
 	)
 }
 
+// TestSimilarSchemas: the namespace of an alias and the members of a oneof are more than spelling.
+func TestSimilarSchemas(t *testing.T) {
+	aliased := func(alias string) string { return `{"type":"fixed","name":"x.F","size":1,"aliases":["` + alias + `"]}` }
+	const oneofs = `syntax = "proto3"; message M { oneof %s { int32 a = 1; } oneof %s { int32 b = 2; } }`
+	r := newWritableRig(t, logstore.Options{})
+	r.check(
+		register("a", aliased("x.Old"), ""), `"id":1`,
+		register("b", aliased("Old"), ""), `"id":1`,
+		register("c", aliased("y.Old"), ""), `"id":2`,
+		register("d", fmt.Sprintf(oneofs, "x", "y"), asProtobuf), `"id":3`,
+		register("e", fmt.Sprintf(oneofs, "y", "x"), asProtobuf), `"id":4`,
+	)
+}
+
 // TestRecords: the topic has Confluent's records, byte for byte in the keys.
 func TestRecords(t *testing.T) {
 	r := newWritableRig(t, logstore.Options{})

@@ -27,7 +27,12 @@ type contents struct {
 	at position
 	// hidesRemoved is set if clients can delete versions permanently. Otherwise these stay, so that old records can be decoded.
 	hidesRemoved bool
+	// forgottenID is as in the topic.
+	forgottenID int32
 }
+
+// HighestID is that of the catalog, unless the topic has had a higher one before it was deleted. Records may still have that ID.
+func (c contents) HighestID() int32 { return max(c.Catalog.HighestID(), c.forgottenID) }
 
 // Versions is that of the catalog, without the versions that are hidden.
 func (c contents) Versions(subject schema.Version) []catalog.Registration {
@@ -58,6 +63,8 @@ type topic struct {
 	skipped bool
 	// missed is set if records were deleted before they were read.
 	missed bool
+	// forgottenID is the highest ID of all earlier catalogs.
+	forgottenID int32
 }
 
 // position says how far which log was read.
@@ -117,6 +124,7 @@ func (t *topic) update() {
 	}
 	known.Catalog = t.catalog
 	known.at = t.at
+	known.forgottenID = t.forgottenID
 	t.known.Store(&known)
 }
 
@@ -135,6 +143,7 @@ func (t *topic) hint(found *source.StoredTopic) string {
 
 // restart forgets all schemas, because a registry that starts again gives the same IDs to others.
 func (t *topic) restart(topicID [16]byte) {
+	t.forgottenID = max(t.forgottenID, t.catalog.HighestID())
 	t.catalog = catalog.New()
 	t.at = position{topicID: topicID}
 	t.skipped = false

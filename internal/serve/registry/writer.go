@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -63,7 +64,7 @@ func (r *request) store(subject schema.Version, changes ...catalog.Change) error
 	t := r.writer.topic
 	p, err := t.partitionToWrite(r.contents)
 	if errors.Is(err, errTopicMissing) {
-		return t.create()
+		return cmp.Or(t.create(), partition.ErrEndMoved) // the new topic must be read first
 	}
 	if err != nil {
 		return err
@@ -95,16 +96,17 @@ func checkSubject(subject schema.Version) error {
 	return nil
 }
 
-// create creates the topic as a registry does, and returns partition.ErrEndMoved.
+// create creates the topic as a registry does.
 func (t *topic) create() error {
 	err := t.source.Writer().CreateTopic(t.name, 1, map[string]string{"cleanup.policy": "compact"})
 	if err != nil && !errors.Is(err, logstore.ErrTopicExists) {
 		return fmt.Errorf("create the topic %s: %w", t.name, err)
 	}
-	return partition.ErrEndMoved
+	return nil
 }
 
 // partitionToWrite returns the partition that was read. It fails if the topic may have lost an ID, or would lose a new one.
+// If its end is lost, it first retires the IDs that may have been there.
 func (t *topic) partitionToWrite(known contents) (*logstore.Partition, error) {
 	const refused = "klogfs doesn't write to the topic %s, because "
 	const startAnew = ": copy its schemas to a compacted topic with one partition, and name that with --schemas-topic"
@@ -133,7 +135,7 @@ func (t *topic) partitionToWrite(known contents) (*logstore.Partition, error) {
 func retireLostIDs(p *logstore.Partition, known contents) error {
 	lost := p.Files().Lost()
 	highest := min(int64(known.HighestID())+lost.To-lost.From, math.MaxInt32)
-	retire := catalog.Retire(int32(highest), schema.ID{})
+	retire := catalog.Retire(int32(highest), "")
 	_, err := p.AppendAt(lost.From, logstore.ProducerRecord{Timestamp: -1, Key: retire.Key, Value: retire.Value})
 	if err != nil && !errors.Is(err, partition.ErrEndMoved) { // an earlier call has done it
 		return err

@@ -104,7 +104,7 @@ func TestIDsOutliveCompaction(t *testing.T) {
 		`PUT /mode/kept {"mode":"IMPORT"}`, "IMPORT",
 		register("kept", `"int"`, `,"id":1,"version":1`), `"id":1`,
 		"DELETE /subjects/kept", "[1]",
-		register("gone", `"string"`, ""), `"id":3`,
+		register("gone", `{"type":"string"}`, ""), `"id":3`,
 		"DELETE /subjects/gone", "[1]",
 		"DELETE /subjects/gone?permanent=true", "[1]",
 	)
@@ -121,8 +121,20 @@ func TestIDsOutliveCompaction(t *testing.T) {
 		register("new", `"bytes"`, ""), `"id":4`,
 		`PUT /mode/gone {"mode":"IMPORT"}`, "IMPORT",
 		register("gone", `"float"`, `,"id":3`), "belongs to another schema",
-		register("gone", `"string"`, `,"id":3`), `"id":3`,
+		register("gone", `{"type":"string"}`, `,"id":3,"schemaType":"JSON"`), "belongs to another schema",
+		register("gone", `{"type":"string"}`, `,"id":3`), `"id":3`,
 	)
+}
+
+// TestIDsOutliveTheTopic: records and clients still have the IDs of a topic that somebody deletes.
+func TestIDsOutliveTheTopic(t *testing.T) {
+	r := newWritableRig(t, logstore.Options{})
+	r.check(register("s", `"int"`, ""), `"id":1`)
+	store, _ := r.set.Writer().Opened()
+	if err := store.DeleteTopic("_schemas"); err != nil {
+		t.Fatal(err)
+	}
+	r.check(register("s", `"string"`, ""), `"version":1,"id":2`)
 }
 
 // TestPowerFailure: each ID that a client has learned is durable, also one from another writer's record.
