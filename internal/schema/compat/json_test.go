@@ -27,8 +27,10 @@ func TestJSONProperties(t *testing.T) {
 	testChanges(t, schema.JSON, []change{
 		{"open", open(a), open(both), `no: #: the reader restricts the property "b"`, ok},
 		{"open, any value", open(a), open(a + `,"b":{"title":"B"},"c":true`), ok, ok},
-		{"moved anchor", open(`"a":{"$ref":"#t"}`, `"definitions":{"A":{"$id":"#t","type":"string"}}`),
-			open(`"a":{"$ref":"#t"}`, `"definitions":{"B":{"$id":"#t","type":"integer"}}`), unknown, unknown},
+		{
+			"moved anchor", open(`"a":{"$ref":"#t"}`, `"definitions":{"A":{"$id":"#t","type":"string"}}`),
+			open(`"a":{"$ref":"#t"}`, `"definitions":{"B":{"$id":"#t","type":"integer"}}`), unknown, unknown,
+		},
 		{"open in other words", open(a, `"additionalProperties":{}`), open(a, `"additionalProperties":true`), ok, ok},
 		{"closed", closed(a), closed(both), ok, `no: lacks the property "b"`},
 		{"closed, required", closed(a), closed(both, needsB), `no: requires the property "b"`, no},
