@@ -1,5 +1,5 @@
 """Compares klogfs with Google's and Apache's libraries, on data without a registry's header: plain.py KLOGFS DIRECTORY"""
-# mypy: allow-untyped-calls
+# mypy: allow-untyped-calls, disable-error-code="import"
 
 import base64
 import io
