@@ -30,8 +30,8 @@ func cat(t *testing.T, args ...string) []byte {
 	if len(out) == 0 || slices.Contains(args, "-c") && string(out) == "0\n" {
 		want = 1
 	}
-	// A binary value of the fixtures begins like a schema ID.
-	warnings := regexp.MustCompile(`(?m)^klogfs: records not decoded partition=edge-0 offset=4 .*\n`).ReplaceAll(stderr.Bytes(), nil)
+	// A binary value of the fixtures begins like a schema ID, and some of their timestamps are in the future.
+	warnings := regexp.MustCompile(`(?m)^klogfs: (records not decoded partition=edge-0 offset=4|warning: --since \d+ is in the future) .*\n`).ReplaceAll(stderr.Bytes(), nil)
 	if cmd.ProcessState.ExitCode() != want || len(warnings) > 0 {
 		t.Fatalf("%s: %v, want the exit code %d\n%s", cmd, err, want, &stderr)
 	}
