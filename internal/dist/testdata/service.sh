@@ -41,7 +41,7 @@ await logged bogus -t klogfs
 echo SORCE=/srv/broker > /etc/klogfs/broker.conf
 refused 1 'Job for klogfs@broker.service failed' systemctl start klogfs@broker
 systemctl stop klogfs@broker
-await logged 'broker.conf:SORCE='
+await logged 'broker.conf: line 1: unknown key'
 [ ! -e /var/lib/klogfs/broker ]
 systemctl reset-failed
 rm -r /etc/klogfs/broker.conf /srv/broker /mnt/broker
