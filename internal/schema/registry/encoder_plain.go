@@ -34,7 +34,7 @@ func hasValueID(r *format.ProducerRecord) bool {
 	})
 }
 
-// encodeOrCopy encodes a value with the topic's subject. If there is none, it takes the JSON as it is.
+// encodeOrCopy encodes a value with the topic's subject. If the topic has no subject, the value stays plain JSON.
 func (e *Encoder) encodeOrCopy(buf []byte, r *format.ProducerRecord, v *value.Value) (_, data []byte, err error) {
 	if !e.takesJSON.Load() {
 		buf, data, err = e.encode(buf, r, valueSide, v, Choice{})
