@@ -102,7 +102,7 @@ func (d *describer) update(ctx context.Context) error {
 	unsaved := map[string]error{}
 	settings, err := d.readTopics(ctx, next.Topics, unsaved)
 	reading.Wait()
-	if err != nil {
+	if err := cmp.Or(err, ctx.Err()); err != nil { // a canceled request says nothing about the cluster
 		return err
 	}
 	if len(unsaved) > 0 {

@@ -26,6 +26,8 @@ type fakeCluster struct {
 	down     map[int32]error
 	settings cluster.Settings
 	quotas   quota.List
+	// withholdsACLs makes ReadSettings wait until its context ends.
+	withholdsACLs bool
 	// throttled leaves all fetches empty.
 	throttled bool
 	// fillsFetches makes a fetch take all that fits of one partition before the next. Otherwise each gets a little.
@@ -217,7 +219,12 @@ func (c *fakeCluster) TopicConfigs(_ context.Context, names []string, found func
 	return nil
 }
 
-func (c *fakeCluster) ReadSettings(_ context.Context, s *cluster.Settings, _ map[string]error) {
+func (c *fakeCluster) ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error) {
+	if c.withholdsACLs {
+		<-ctx.Done()
+		failed["acls"] = ctx.Err()
+		return
+	}
 	*s = c.settings
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -68,6 +69,25 @@ func TestUnsavedSettingsOfRunningMirror(t *testing.T) {
 		w.checkUnsaved(1, 1)
 		w.do(func() { delete(w.topics, "a") })
 		w.checkUnsaved(0, 0)
+	})
+}
+
+// A request that the mirror itself has canceled says nothing about the cluster.
+func TestStopWhileReadingSettings(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.create("a")
+		w.must(w.once())
+		before, err := layout.ReadFile(w.disk, filepath.Join(dir, layout.ClusterFile))
+		w.must(err)
+		w.withholdsACLs = true
+		w.start()
+		w.pass(time.Second)
+		w.must(w.stop())
+		after, err := layout.ReadFile(w.disk, filepath.Join(dir, layout.ClusterFile))
+		w.must(err)
+		if string(after) != string(before) {
+			t.Errorf("the stop has changed\n%s\nto\n%s", before, after)
+		}
 	})
 }
 
