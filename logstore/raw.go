@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"klogfs/internal/logstore/schemaids"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -36,7 +37,7 @@ func (p *Partition) OpenRaw(name string) (*raw.Reader, error) { return raw.Open(
 // RootFileNames are the names of the files that the root of a log directory can have.
 var RootFileNames = []string{
 	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.ClusterFile, layout.ProducersFile, layout.MarkerFile, layout.LogStartFile,
-	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, layout.HighWatermarkFile, layout.MirrorStatusFile,
+	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, layout.HighWatermarkFile, layout.MirrorStatusFile, schemaids.File,
 }
 
 // RootFiles returns the names of the files at the root of the store's log directory.
@@ -62,7 +63,7 @@ func (s *Store) RootFile(name string) (f RootContent, err error) {
 		f.Content = markAsCopy(f.Content)
 		return f, err
 	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile, name == layout.MirrorStatusFile,
-		name == layout.ProducersFile:
+		name == layout.ProducersFile, name == schemaids.File:
 		return s.readRootFile(s.dirs[0], name)
 	case name == layout.CleanShutdownFile: // exists only if every log directory has it
 		for _, d := range s.dirs {

@@ -12,6 +12,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/logstore/owner"
+	"klogfs/internal/logstore/schemaids"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/internal/inbucket"
@@ -177,7 +178,8 @@ func (d *directory) problem(info disk.Info) (problem, recovery string, damage bo
 // isRootFile reports whether a name is that of a file of a log directory itself.
 func isRootFile(name string) bool {
 	switch name {
-	case layout.MetaPropertiesFile, layout.MarkerFile, layout.BootstrapFile, layout.CleanShutdownFile, layout.MirrorFile, layout.ClusterFile, layout.ProducersFile:
+	case layout.MetaPropertiesFile, layout.MarkerFile, layout.BootstrapFile, layout.CleanShutdownFile, layout.MirrorFile, layout.ClusterFile,
+		layout.ProducersFile, schemaids.File:
 		return true
 	}
 	return strings.HasSuffix(name, "-checkpoint")
@@ -208,6 +210,9 @@ func (d *directory) fileProblem(name string) (problem, recovery string) {
 		_, err = layout.ParseMirror(file)
 	case name == layout.ClusterFile, name == layout.ProducersFile:
 		err, recovery = json.Unmarshal(file, &struct{}{}), recoverFile
+	case name == schemaids.File:
+		_, err = schemaids.Parse(file)
+		recovery = "klogfs serve can't register schemas"
 	case layout.Property(file, "version=") == "":
 		err = errors.New("it has no version")
 	}

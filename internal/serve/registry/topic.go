@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 // contents are the schemas of the topic.
 type contents struct {
 	*catalog.Catalog
-	// unread is the reason if the topic has records that the catalog lacks. Any of them may change an answer.
+	// unread is the reason if the topic has records that the catalog lacks, or IDs that aren't saved. These may change any answer.
 	unread error
 	// hint is "", or says why a schema may be missing.
 	hint string
@@ -27,12 +28,12 @@ type contents struct {
 	at position
 	// hidesRemoved is set if clients can delete versions permanently. Otherwise these stay, so that old records can be decoded.
 	hidesRemoved bool
-	// forgottenID is as in the topic.
-	forgottenID int32
+	// savedID is as in the topic.
+	savedID int32
 }
 
-// HighestID is that of the catalog, unless the topic has had a higher one before it was deleted. Records may still have that ID.
-func (c contents) HighestID() int32 { return max(c.Catalog.HighestID(), c.forgottenID) }
+// HighestID is that of the catalog, unless the topic has lost a higher one. Records may still have that ID.
+func (c contents) HighestID() int32 { return max(c.Catalog.HighestID(), c.savedID) }
 
 // Versions is that of the catalog, without the versions that are hidden.
 func (c contents) Versions(subject schema.Version) []catalog.Registration {
@@ -63,8 +64,8 @@ type topic struct {
 	skipped bool
 	// missed is set if records were deleted before they were read.
 	missed bool
-	// forgottenID is the highest ID of all earlier catalogs.
-	forgottenID int32
+	// savedID is the ID in schemaids.File, if the topic is writable.
+	savedID int32
 }
 
 // position says how far which log was read.
@@ -122,9 +123,10 @@ func (t *topic) update() {
 	} else {
 		known.hint = t.hint(found)
 	}
+	known.unread = cmp.Or(known.unread, t.saveHighestID())
 	known.Catalog = t.catalog
 	known.at = t.at
-	known.forgottenID = t.forgottenID
+	known.savedID = t.savedID
 	t.known.Store(&known)
 }
 
@@ -143,7 +145,6 @@ func (t *topic) hint(found *source.StoredTopic) string {
 
 // restart forgets all schemas, because a registry that starts again gives the same IDs to others.
 func (t *topic) restart(topicID [16]byte) {
-	t.forgottenID = max(t.forgottenID, t.catalog.HighestID())
 	t.catalog = catalog.New()
 	t.at = position{topicID: topicID}
 	t.skipped = false

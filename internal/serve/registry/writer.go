@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
 	"klogfs/logstore"
@@ -132,9 +133,10 @@ func (t *topic) partitionToWrite(known contents) (*logstore.Partition, error) {
 }
 
 // retireLostIDs keeps later starts, which don't know of the loss, from using the IDs that the lost records may have had.
+// If another registry has written these, the IDs aren't saved.
 func retireLostIDs(p *logstore.Partition, known contents) error {
 	lost := p.Files().Lost()
-	highest := min(int64(known.HighestID())+lost.To-lost.From, math.MaxInt32)
+	highest := min(int64(known.Catalog.HighestID())+lost.To-lost.From, math.MaxInt32)
 	retire := catalog.Retire(int32(highest), "")
 	_, err := p.AppendAt(lost.From, logstore.ProducerRecord{Timestamp: -1, Key: retire.Key, Value: retire.Value})
 	if err != nil && !errors.Is(err, partition.ErrEndMoved) { // an earlier call has done it
@@ -145,6 +147,28 @@ func retireLostIDs(p *logstore.Partition, known contents) error {
 
 func (t *topic) partition() (*logstore.Partition, error) {
 	return t.source.Writer().FindPartition(logstore.TopicPartition{Topic: t.name})
+}
+
+// saveHighestID lets the catalog's highest ID outlive the topic, before a client learns it.
+func (t *topic) saveHighestID() error {
+	highest := t.catalog.HighestID()
+	if !t.writable || t.savedID > 0 && highest <= t.savedID {
+		return nil
+	}
+	store, d := t.source.Writer().Opened()
+	saved, err := schemaids.Read(d, store.LogDirs())
+	if err != nil {
+		return err
+	}
+	highest = max(highest, saved)
+	if highest == 0 {
+		return nil
+	}
+	if err := schemaids.Write(d, store.LogDirs(), highest); err != nil { // also the same ID: a killed process may not have synced it
+		return err
+	}
+	t.savedID = highest
+	return nil
 }
 
 // sync makes the records durable that were fetched. Otherwise a client could learn an ID that a crash frees for another schema.

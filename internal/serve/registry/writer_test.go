@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
@@ -128,13 +129,51 @@ func TestIDsOutliveCompaction(t *testing.T) {
 
 // TestIDsOutliveTheTopic: records and clients still have the IDs of a topic that somebody deletes.
 func TestIDsOutliveTheTopic(t *testing.T) {
+	d := memdisk.New()
+	r := newWritableRig(t, logstore.Options{Disk: d})
+	deleteTopic := func() {
+		if err := r.set.Writer().DeleteTopic("_schemas"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.check(register("s", `"int"`, ""), `"id":1`)
+	deleteTopic()
+	r.check(register("s", `"string"`, ""), `"version":1,"id":2`)
+	r.restart(logstore.Options{Disk: d.Crash(rand.New(rand.NewPCG(1, 0)))})
+	deleteTopic()
+	r.check(register("s", `"long"`, ""), `"version":1,"id":3`)
+}
+
+// TestSavedIDIsDamaged: without the highest ID, no new one is safe. Consumers still get their schemas.
+func TestSavedIDIsDamaged(t *testing.T) {
 	r := newWritableRig(t, logstore.Options{})
 	r.check(register("s", `"int"`, ""), `"id":1`)
-	store, _ := r.set.Writer().Opened()
-	if err := store.DeleteTopic("_schemas"); err != nil {
+	path := filepath.Join(r.dir, schemaids.File)
+	for _, content := range []string{"", `{"version":1,"highestId":"7"}`, `{"version":2,"highestId":7}`} {
+		fixture.WriteFile(t, path, []byte(content))
+		r.restart(logstore.Options{})
+		r.check(register("t", `"long"`, ""), schemaids.File, "GET /schemas/ids/1", "int")
+	}
+	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	r.check(register("s", `"string"`, ""), `"version":1,"id":2`)
+	r.check(register("t", `"long"`, ""), `"id":2`)
+}
+
+// TestIDCantBeSaved: a client learns a new ID only once it is saved.
+func TestIDCantBeSaved(t *testing.T) {
+	d := memdisk.New()
+	r := newWritableRig(t, logstore.Options{Disk: d})
+	r.check(register("s", `"int"`, ""), `"id":1`)
+	d.Fail(func(op memdisk.Op) error {
+		if strings.Contains(op.Path, schemaids.File) {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	r.check(register("s", `"long"`, ""), "no space left", register("s", `"long"`, ""), "no space left")
+	d.Fail(nil)
+	r.check(register("s", `"long"`, ""), `"id":2`)
 }
 
 // TestPowerFailure: each ID that a client has learned is durable, also one from another writer's record.
@@ -213,14 +252,14 @@ func TestUnfitTopic(t *testing.T) {
 func damagedRig(t *testing.T, damage func([]byte) []byte) *rig {
 	r := newWritableRig(t, logstore.Options{})
 	r.check(register("s", `"int"`, ""), `"id":1`, register("s", `"long"`, ""), `"id":2`, register("s", `"float"`, ""), `"id":3`)
-	r.set.Close()
-	path := filepath.Join(r.dir, "_schemas-0", "00000000000000000000.log")
-	log, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	fixture.WriteFile(t, path, damage(log))
+	r.damage(damage)
 	return r
+}
+
+// damage closes the store, and changes the log of the topic.
+func (r *rig) damage(change func([]byte) []byte) {
+	r.set.Close()
+	fixture.EditFile(r, filepath.Join(r.dir, "_schemas-0", "00000000000000000000.log"), change)
 }
 
 // TestDamageStopsRegistering: the ID in a damaged record is unknown, also if readers skip it.
@@ -235,8 +274,21 @@ func TestDamageStopsRegistering(t *testing.T) {
 // TestLostEnd: only the first start knows that a log has lost its end. Later ones must not give the lost ID away either.
 func TestLostEnd(t *testing.T) {
 	r := damagedRig(t, func(log []byte) []byte { return log[:len(log)-10] })
+	if err := os.Remove(filepath.Join(r.dir, schemaids.File)); err != nil { // as if another registry had written the topic
+		t.Fatal(err)
+	}
 	r.restart(logstore.Options{})
 	r.check(register("t", `"double"`, ""), "last records were lost")
 	r.restart(logstore.Options{})
 	r.check(register("t", `"double"`, ""), `"id":4,`, register("u", `"bytes"`, ""), `"id":5,`)
+}
+
+// TestLostEndUnseen: the start that finds the loss has no registry, and the lost record has an imported ID.
+func TestLostEndUnseen(t *testing.T) {
+	r := newWritableRig(t, logstore.Options{})
+	r.check(register("s", `"int"`, ""), `"id":1`, `PUT /mode/t {"mode":"IMPORT"}`, "IMPORT", register("t", `"long"`, `,"id":70`), `"id":70`)
+	r.damage(func(log []byte) []byte { return log[:len(log)-10] })
+	r.restart(logstore.Options{})
+	r.restart(logstore.Options{})
+	r.check("GET /schemas/ids/70", code(40403), register("u", `"double"`, ""), `"id":71,`)
 }
