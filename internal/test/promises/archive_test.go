@@ -19,6 +19,7 @@ import (
 
 	"klogfs/internal/backup/aside"
 	bucketformat "klogfs/internal/bucket/format"
+	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
@@ -50,6 +51,8 @@ var (
 	transactionsFormat = format{"transactions", "data/klogfs.json", layout.MarkerVersion}
 	// groupsFormat is a store with saved members of groups.
 	groupsFormat = format{"groups", "data/klogfs.json", layout.MarkerVersion}
+	// registryFormat is a store whose registry has taken schemas.
+	registryFormat = format{"registry", "data/" + schemaids.File, schemaids.Version}
 	// serveFormat is the state directory of klogfs serve.
 	serveFormat = format{"serve", "state/*/klogfs.json", layout.MarkerVersion}
 	// copyFormat is a store that remembers server properties, a copy of its raw/, and a copy that was opened.
@@ -70,7 +73,9 @@ var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
 func TestEveryFormatVersionHasArchives(t *testing.T) {
-	all := []format{storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, groupsFormat, serveFormat, copyFormat, restoreFormat}
+	all := []format{
+		storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, groupsFormat, registryFormat, serveFormat, copyFormat, restoreFormat,
+	}
 	for _, f := range all {
 		for version := 1; version <= f.version; version++ {
 			for ending := range endings {
