@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"klogfs/internal/logstore/manifest"
+	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/raw"
@@ -303,5 +305,18 @@ func TestIncompleteCopyOverStore(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(s.AdoptionWarnings()), "incomplete copies") {
 			t.Errorf("no warning, read-only: %t", readOnly)
 		}
+	}
+}
+
+// TestCopyHasHighestSchemaID: a registry on the copy must not choose an ID again, either.
+func TestCopyHasHighestSchemaID(t *testing.T) {
+	dir := t.TempDir()
+	s := teststore.Open(t, dir, logstore.Options{ByHand: true})
+	teststore.NewTopic(t, s, "t", nil)
+	if err := schemaids.Write(disk.OS{}, []string{dir}, 7); err != nil {
+		t.Fatal(err)
+	}
+	if id, err := schemaids.Read(disk.OS{}, []string{beginCopy(t, s).dir}); id != 7 || err != nil {
+		t.Errorf("the copy has the ID %d, %v", id, err)
 	}
 }

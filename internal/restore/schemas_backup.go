@@ -69,7 +69,7 @@ func (c *schemaCheck) readBackup(ctx context.Context) error {
 	defer c.backup.Finish()
 	if c.source != nil {
 		for _, p := range c.source.parts {
-			if err := c.readLog(ctx, p.log); err != nil && !batch.IsCorruption(err) { // the selection reports damage
+			if err := c.r.readSchemasLog(ctx, p.log, c.backup); err != nil && !batch.IsCorruption(err) { // the selection reports damage
 				return fmt.Errorf("read %s: %w", p.origin(), err)
 			}
 		}
@@ -82,15 +82,15 @@ func (c *schemaCheck) readBackup(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func (c *schemaCheck) readLog(ctx context.Context, log *logcopy.Log) error {
-	return log.Records(ctx, c.r.decided, func(r logcopy.Record) { c.backup.Add(r.Key, r.Value) })
+func (r *restore) readSchemasLog(ctx context.Context, log *logcopy.Log, into *schemas.Topic) error {
+	return log.Records(ctx, r.decided, func(record logcopy.Record) { into.Add(record.Key, record.Value) })
 }
 
 // readUnselected reads the schemas of the backup, or else of the mirror that has set the backup aside.
 func (c *schemaCheck) readUnselected(ctx context.Context) error {
 	root, isAside := owner.Mirror(c.r.Medium.Disk(), c.r.store.LogDirs()[0])
 	if !isAside || c.r.unselected[c.r.schemasTopic] {
-		return c.readStore(ctx, c.r.store, c.r.schemasTopic)
+		return c.r.readSchemas(ctx, c.r.store, c.r.schemasTopic, c.backup)
 	}
 	mirror, err := c.r.Medium.OpenStore([]string{root}, nil)
 	if err != nil {
@@ -102,10 +102,11 @@ func (c *schemaCheck) readUnselected(ctx context.Context) error {
 		name = registry.DefaultTopic
 	}
 	c.r.schemasTopic = name
-	return errors.Join(c.readStore(ctx, mirror, name), mirror.Close())
+	return errors.Join(c.r.readSchemas(ctx, mirror, name, c.backup), mirror.Close())
 }
 
-func (c *schemaCheck) readStore(ctx context.Context, store *logstore.Store, name string) error {
+// readSchemas reads all of a registry's topic, if a store has it.
+func (r *restore) readSchemas(ctx context.Context, store *logstore.Store, name string, into *schemas.Topic) error {
 	for _, p := range store.Partitions() {
 		if p.TopicPartition().Topic != name {
 			continue
@@ -114,10 +115,10 @@ func (c *schemaCheck) readStore(ctx context.Context, store *logstore.Store, name
 		if err != nil {
 			return err
 		}
-		err = c.readLog(ctx, log)
+		err = r.readSchemasLog(ctx, log, into)
 		if batch.IsCorruption(err) {
 			log.SkipDamage()
-			err = errors.Join(err, c.readLog(ctx, log)) // a catalog ignores the records that it has
+			err = errors.Join(err, r.readSchemasLog(ctx, log, into)) // a catalog ignores the records that it has
 		}
 		log.Close()
 		if err != nil {

@@ -2,11 +2,14 @@ package restore_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/restore"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 )
 
@@ -181,4 +184,37 @@ func TestDisksWithoutSchemas(t *testing.T) {
 	var opts restore.Options
 	opts.Topics.Exclude = []string{"_schemas"}
 	run(t, b.closed(), opts).says("records of pay seem to have schema IDs, and the new cluster lacks their schemas")
+}
+
+// TestDisksWithLostSchemas: a new registry would give the IDs of the records to other schemas.
+func TestDisksWithLostSchemas(t *testing.T) {
+	t.Parallel()
+	const lacks = "records of pay seem to have schema IDs, and the backup lacks their schemas"
+	for name, test := range map[string]struct {
+		registered []registration
+		saved      string
+		want       string
+	}{
+		"whole":           {[]registration{payAs1}, `{"version":1,"highestId":1}`, ""},
+		"no topic":        {nil, "", lacks},
+		"empty topic":     {[]registration{}, "", lacks},
+		"other IDs":       {[]registration{payAs2}, "", lacks},
+		"deleted topic":   {nil, `{"version":1,"highestId":1}`, "lost schemas with IDs up to 1,"},
+		"lost end":        {[]registration{payAs1}, `{"version":1,"highestId":2}`, "lost schemas with IDs up to 2,"},
+		"unknown highest": {[]registration{payAs1}, `{`, "can't tell whether the backup has lost schemas"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			backup := payments(t, test.registered...).closed()
+			if test.saved != "" {
+				fixture.WriteFile(t, filepath.Join(backup, schemaids.File), []byte(test.saved))
+			}
+			for _, dryRun := range []bool{true, false} {
+				r := try(t, backup, restore.Options{DryRun: dryRun, SkipDamage: test.saved == "{"})
+				r.says(test.want)
+				if r.err != nil || test.want == "" && strings.Contains(r.messages, "schemas") {
+					t.Errorf("%v: %s", r.err, r.messages)
+				}
+			}
+		})
+	}
 }

@@ -76,6 +76,7 @@ func TestCheckFindsWhatIsMissing(t *testing.T) {
 		{"quorum state, no object", "__cluster_metadata-0/quorum-state", edit(func([]byte) []byte { return []byte("3") }), "data_version"},
 		{"quorum state, no version", "__cluster_metadata-0/quorum-state", edit(func([]byte) []byte { return []byte("{}") }), "data_version"},
 		{"bootstrap", "bootstrap.checkpoint", func(t *testing.T, name string) { fixture.WriteFile(t, name, make([]byte, 300)) }, "are not a record batch"},
+		{"highest schema ID", "klogfs-schemas.json", func(t *testing.T, name string) { fixture.WriteFile(t, name, []byte(`{"version":1,`)) }, "end of JSON"},
 		{"a log", "codec-none-1/00000000000000000000.log", fifo, "not a regular file"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -74,6 +74,9 @@ func (t *Topic) Finish() {
 // HasSchemas reports whether any record has a schema.
 func (t *Topic) HasSchemas() bool { return len(t.entries) > 0 }
 
+// HighestID returns the ID after which a registry on the topic goes on.
+func (t *Topic) HighestID() int32 { return t.catalog.HighestID() }
+
 // IsUsed reports whether the topic has other records than those that a registry writes when it starts.
 func (t *Topic) IsUsed() bool { return t.isUsed }
 

@@ -1,6 +1,8 @@
 package schemas
 
 import (
+	"slices"
+
 	"klogfs/batch"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/schema"
@@ -130,5 +132,7 @@ func (u *Uses) judge(t *tally, use Use, data []byte, p *schema.Payload) evidence
 	return c.judge(data, p)
 }
 
-// IsEmpty reports whether no ID was found.
-func (u *Uses) IsEmpty() bool { return len(u.selected.found()) == 0 }
+// HasUnknownIDs reports whether an ID was found for which the backup has no schema.
+func (u *Uses) HasUnknownIDs() bool {
+	return slices.ContainsFunc(u.selected.found(), func(use Use) bool { return u.backup.ids[use.ID] == nil })
+}
