@@ -109,6 +109,12 @@ func readWithSarama(ctx context.Context, q *request) ([]result, error) {
 		return nil, err
 	}
 	defer client.Close()
+	// While one goroutine begins to connect, Sarama fails the requests of the others.
+	for _, b := range client.Brokers() {
+		if _, err := client.Broker(b.ID()); err != nil {
+			return nil, err
+		}
+	}
 	consumer, err := sarama.NewConsumerFromClient(client)
 	if err != nil {
 		return nil, err
