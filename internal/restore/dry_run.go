@@ -20,7 +20,7 @@ func (r *restore) dryRunSteps() []func(context.Context) error {
 		plan = r.planExisting
 	}
 	return []func(context.Context) error{
-		plan, r.cut, r.measure, r.checkWritable, r.verify, r.findAtUntil, r.warnOfMissingSchemas, r.readGroups,
+		plan, r.cut, r.measure, r.checkWritable, r.verify, r.findAtUntil, r.planSample, r.sampleWithoutCopy, r.readGroups,
 	}
 }
 

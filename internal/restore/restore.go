@@ -154,6 +154,7 @@ type restore struct {
 	readsOthers map[string]bool
 	// schemas is set for a running cluster.
 	schemas *schemaCheck
+	sample  idSample
 	// checked is set once the backup was checked. skipped has the paths of the damaged files that it has found.
 	checked bool
 	skipped map[string]bool
@@ -215,12 +216,12 @@ func (r *restore) steps() []func(context.Context) error {
 		return r.dryRunSteps()
 	case r.Existing:
 		return []func(context.Context) error{
-			r.planExisting, r.cut, r.measure, r.prepare, r.verify, r.findAtUntil, r.warnOfMissingSchemas,
+			r.planExisting, r.cut, r.measure, r.prepare, r.verify, r.findAtUntil, r.planSample,
 			r.copyLogs, r.readGroups, r.finishExisting,
 		}
 	}
 	return []func(context.Context) error{
-		r.planNew, r.cut, r.measure, r.prepare, r.verify, r.findAtUntil, r.warnOfMissingSchemas,
+		r.planNew, r.cut, r.measure, r.prepare, r.verify, r.findAtUntil, r.planSample,
 		r.copyLogs, r.restoreGroups, r.restoreShares, r.finishNew,
 	}
 }
@@ -295,10 +296,14 @@ func (r *restore) copyLogs(ctx context.Context) error {
 			opts.Progress = func(bytes int64) { progress(done.Add(bytes), r.report.Bytes) }
 		}
 		p.written, err = p.log.Copy(ctx, opts)
+		if err == nil {
+			r.sampleIDs(ctx, p)
+		}
 		return err
 	})
 	if err == nil {
 		r.summarize(parts)
+		r.warnOfUnknownIDs()
 	}
 	return err
 }

@@ -3,7 +3,6 @@ package restore
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/restore/logcopy"
@@ -12,15 +11,22 @@ import (
 
 const adviceWithoutSchemas = "use the registry that has them, or import them with their IDs, before a new registry gives these to other schemas"
 
-// warnOfMissingSchemas says so if log directories get records with schema IDs, but not their schemas. No registry can be asked
-// for such a target.
-func (r *restore) warnOfMissingSchemas(ctx context.Context) error {
+// idSample finds records with schema IDs that log directories get without their schemas. No registry can be asked for such a target.
+type idSample struct {
+	// known has the schemas that the target gets. It is nil if no sample is needed.
+	known  *schemas.Topic
+	advice string
+}
+
+// planSample reads the schemas that log directories get, and warns if the backup has lost some.
+func (r *restore) planSample(ctx context.Context) error {
 	if r.unselected[r.schemasTopic] {
 		advice := "the new cluster lacks their schemas: restore " + r.schemasTopic + ", too"
 		if r.Existing {
 			advice = "the cluster's registry must have the backup's schemas for them: a restore into the running cluster with --dry-run compares them"
 		}
-		return r.warnOfUnknownIDs(ctx, schemas.NewTopic(), advice)
+		r.sample = idSample{known: schemas.NewTopic(), advice: advice}
+		return nil
 	}
 	if r.byOldName[apicurioJournal] != nil {
 		return nil
@@ -42,31 +48,40 @@ func (r *restore) warnOfMissingSchemas(ctx context.Context) error {
 		r.Warn(fmt.Sprintf("the backup has lost schemas with IDs up to %d, which records may have: %s", saved, adviceWithoutSchemas))
 		return nil
 	}
-	return r.warnOfUnknownIDs(ctx, backup, "the backup lacks their schemas: "+adviceWithoutSchemas)
+	r.sample = idSample{known: backup, advice: "the backup lacks their schemas: " + adviceWithoutSchemas}
+	return nil
 }
 
-// warnOfUnknownIDs names the topics whose last records seem to have IDs that aren't known.
-func (r *restore) warnOfUnknownIDs(ctx context.Context, known *schemas.Topic, advice string) error {
-	var mu sync.Mutex
+// warnOfUnknownIDs names the topics whose samples have IDs that the target won't know.
+func (r *restore) warnOfUnknownIDs() {
 	var topics []string
-	err := r.each(ctx, r.copied(), func(ctx context.Context, p *part) error {
-		if r.lastUses(ctx, p, known).HasUnknownIDs() {
-			mu.Lock()
-			defer mu.Unlock()
+	for _, p := range r.copied() {
+		if p.hasUnknownIDs {
 			topics = append(topics, p.Topic)
 		}
-		return nil
-	})
-	warnOf(r.Warn, topics, "records of %s seem to have schema IDs, and "+advice)
-	return err
+	}
+	warnOf(r.Warn, topics, "records of %s seem to have schema IDs, and "+r.sample.advice)
 }
 
-// lastUses returns the IDs in the last records of a partition.
-func (r *restore) lastUses(ctx context.Context, p *part, known *schemas.Topic) *schemas.Uses {
+// sampleIDs looks at the last records of a partition. Right after its copy, a bucket's cache still has them.
+func (r *restore) sampleIDs(ctx context.Context, p *part) {
+	if r.sample.known == nil {
+		return
+	}
 	const offsets = 10
-	uses := schemas.NewUses(known, nil, p.topic.oldName, true)
+	uses := schemas.NewUses(r.sample.known, nil, p.topic.oldName, true)
 	extent := logcopy.Extent{Start: max(p.log.Start, p.log.End-offsets), End: p.log.End}
 	// The check of the backup reports errors.
 	_, _ = p.log.Select(ctx, logcopy.Survey{Decided: r.decided, Earlier: &extent, Progress: func(int64) {}, Observer: uses})
-	return uses
+	p.hasUnknownIDs = uses.HasUnknownIDs()
+}
+
+// sampleWithoutCopy gives the warning of copyLogs in a dry run.
+func (r *restore) sampleWithoutCopy(ctx context.Context) error {
+	err := r.each(ctx, r.inReadingOrder(r.copied()), func(ctx context.Context, p *part) error {
+		r.sampleIDs(ctx, p)
+		return nil
+	})
+	r.warnOfUnknownIDs()
+	return err
 }
