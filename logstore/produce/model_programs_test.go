@@ -97,6 +97,9 @@ func (p *modelProgram) run(buffer, last int) int {
 			}
 			p.failRefused(taken, end)
 			end = min(end+oneOf(p.f.random, 0, 50), last)
+			if l := p.lineAt[taken]; !l.good && l.text == string(p.text[taken:end]) { // it looks like a second, equal line
+				p.f.newlines = -1 << 40
+			}
 			taken, err = p.write(taken, end)
 		}
 		if err != nil {
@@ -105,6 +108,9 @@ func (p *modelProgram) run(buffer, last int) int {
 		}
 		if err != nil && p.f.w.failed.next == reportedLine { // the error also names the next line, or else all writes could fail
 			p.fail(end, end+1)
+			if end == last { // that line never comes, but its number may be used up
+				p.f.newlines = -1 << 40
+			}
 		}
 		if err != nil && p.habit <= repeats {
 			p.f.newlines = -1 << 40
