@@ -113,8 +113,10 @@ func TestRandomReads(t *testing.T) {
 	}
 }
 
-// TestFetchesLittle counts what is fetched from a log of 20 MB.
-func TestFetchesLittle(t *testing.T) {
+// TestFetchesLittle counts what is fetched from a log of 20 MB. It needs a fake clock, because a slow fetch makes the next ones smaller.
+func TestFetchesLittle(t *testing.T) { fixture.Synctest(t, testFetchesLittle) }
+
+func testFetchesLittle(t *testing.T) {
 	c := newFakeCluster()
 	text := c.fill(1300, 150)
 	for name, test := range map[string]struct {
