@@ -24,7 +24,10 @@ import (
 // program has got an error for it, or was killed, and an error must name it. Afterwards, the file must take lines again.
 func TestWritersThatFail(t *testing.T) {
 	seen := map[string]int{}
-	for run := range fixture.SoakSize(fixture.Size(200, 500), 2000) {
+	events := []string{"bad line", "full disk", "timeout", "sent again", "kill", "failed piece"}
+	const mostRuns = 5000 // some seeds take longer to meet a rare event
+	runs := fixture.SoakSize(fixture.Size(200, 500), 2000)
+	for run := 0; run < runs || len(seen) < len(events) && run < mostRuns; run++ {
 		f := newModelFile(fixture.Rand(uint64(run)))
 		for range 1 + f.random.IntN(3) {
 			f.runProgram()
@@ -36,7 +39,7 @@ func TestWritersThatFail(t *testing.T) {
 			seen[event]++
 		}
 	}
-	for _, event := range []string{"bad line", "full disk", "timeout", "sent again", "kill", "failed piece"} {
+	for _, event := range events {
 		if seen[event] == 0 {
 			t.Errorf("no run had this: %s", event)
 		}
