@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -15,13 +16,16 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
 const (
-	oneDayMs    = "86400000"
-	earlyNotice = "deleted records"
+	oneDayMs = "86400000"
+	// A mirror that keeps running has work each second, so its tests can't let days pass.
+	tenMinutesMs = "600000"
+	earlyNotice  = "deleted records"
 )
 
 // early returns the only directory that was set aside, after it has checked that it has no damage and nothing unusual.
@@ -60,7 +64,7 @@ func (w *world) produceAt(l *fakeLog, timestamp int64, value string) {
 	l.append(testbatch.New(w.t, batch.BuilderOptions{}, testbatch.Keyed(timestamp, value)), "", "")
 }
 
-// TestWhatIsEarly: the topic has x and y from two days ago, and z from now. Then the cluster deletes all but z.
+// TestWhatIsEarly: the topic has x and y from 11 minutes ago, and z from now. Then the cluster deletes all but z.
 func TestWhatIsEarly(t *testing.T) {
 	type config = map[string]string
 	for name, c := range map[string]struct {
@@ -70,22 +74,22 @@ func TestWhatIsEarly(t *testing.T) {
 	}{
 		"a request":                    {want: "0:x 1:y"},
 		"a request, without retention": {before: config{"retention.ms": "-1"}, want: "0:x 1:y"},
-		"retention.ms":                 {before: config{"retention.ms": oneDayMs}},
+		"retention.ms":                 {before: config{"retention.ms": tenMinutesMs}},
 		"retention.bytes":              {before: config{"retention.bytes": "50"}},
 		"less than retention.bytes":    {before: config{"retention.bytes": "150"}, want: "0:x 1:y"},
 		"a shorter retention.ms":       {after: config{"retention.ms": "1000"}, want: "0:x 1:y"},
 		"a smaller retention.bytes":    {after: config{"retention.bytes": "50"}, want: "0:x 1:y"},
 		"no longer compacted": {
-			before: config{"cleanup.policy": "compact", "retention.ms": oneDayMs}, after: config{"cleanup.policy": "delete"}, want: "0:x 1:y",
+			before: config{"cleanup.policy": "compact", "retention.ms": tenMinutesMs}, after: config{"cleanup.policy": "delete"}, want: "0:x 1:y",
 		},
 		"a limit of size instead of time": {
-			before: config{"retention.ms": oneDayMs}, after: config{"retention.ms": "-1", "retention.bytes": "50"},
+			before: config{"retention.ms": tenMinutesMs}, after: config{"retention.ms": "-1", "retention.bytes": "50"},
 		},
 		"Kafka Streams": {topic: "app-count-repartition", before: config{"retention.ms": "-1"}},
 		"share groups":  {topic: layout.SharesTopic, before: config{"retention.ms": "-1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(w *world) {
+			simulateBothWays(t, func(w *world) {
 				topic := c.topic
 				if topic == "" {
 					topic = "a"
@@ -95,15 +99,15 @@ func TestWhatIsEarly(t *testing.T) {
 					for key, value := range keys {
 						w.topics[topic].config[key] = value
 					}
-					w.must(w.once())
+					w.catchUp()
 				}
 				w.produce(l, "x y")
 				configure(c.before)
-				w.pass(2 * day)
+				w.pass(11 * time.Minute)
 				w.produce(l, "z")
 				configure(c.after) // the next run must remember what it was
 				l.start = 2
-				w.must(w.once())
+				w.catchUp()
 				w.checkRecords(dir, topic+"-0", "2:z")
 				if c.want == "" {
 					w.aside(0)
@@ -134,19 +138,19 @@ func TestShorterRetentionBecomesOrdinary(t *testing.T) {
 
 // TestOnlyYoungRecordsAreEarly: retention has deleted the first records anyway, also if they lack timestamps.
 func TestOnlyYoungRecordsAreEarly(t *testing.T) {
-	simulate(t, func(w *world) {
+	simulateBothWays(t, func(w *world) {
 		l := w.create("a", "retention.ms", oneDayMs)
 		w.produceAt(l, 5, "old")
 		w.produceAt(l, -1, "none")
 		w.produceAt(l, 3, "older")
 		w.produceAt(l, time.Now().Add(100*day).UnixMilli(), "future")
 		w.produceAt(l, 4, "old")
-		w.must(w.once())
+		w.catchUp()
 		l.start = 2
-		w.must(w.once())
+		w.catchUp()
 		w.aside(0)
 		l.start = 5
-		w.must(w.once())
+		w.catchUp()
 		w.checkRecords(w.early(), "a-0", "3:future 4:old")
 	})
 }
@@ -190,13 +194,13 @@ func TestUnknownRetention(t *testing.T) {
 // TestLeaderHasOvertaken: the leader's log starts after the end of the copy.
 func TestLeaderHasOvertaken(t *testing.T) {
 	for limit, want := range map[string]int{"-1": 1, "100": 0, "100000": 1} {
-		simulate(t, func(w *world) {
+		simulateBothWays(t, func(w *world) {
 			l := w.create("a", "retention.bytes", limit)
 			w.produce(l, "x y")
-			w.must(w.once())
+			w.catchUp()
 			w.produce(l, "missed u v")
 			l.start = 3
-			w.must(w.once())
+			w.catchUp()
 			w.checkRecords(dir, "a-0", "3:u 4:v")
 			for _, path := range w.aside(want) {
 				w.checkRecords(path, "a-0", "0:x 1:y")
@@ -231,15 +235,15 @@ func TestFrequentPurges(t *testing.T) {
 }
 
 func TestManyTopicsPurged(t *testing.T) {
-	simulate(t, func(w *world) {
+	simulateBothWays(t, func(w *world) {
 		for i := range 15 {
 			w.produce(w.create(fmt.Sprint("t", i)), "x")
 		}
-		w.must(w.once())
+		w.catchUp()
 		for _, topic := range w.topics {
 			topic.logs[0].start = 1
 		}
-		w.must(w.once())
+		w.catchUp()
 		w.aside(15)
 		w.checkLogged("their copy was set aside", 10)
 		w.checkLogged("topics=5 offsets=5", 1)
@@ -248,31 +252,91 @@ func TestManyTopicsPurged(t *testing.T) {
 
 // TestLargeSegmentsAreLinked: a purge needs no room.
 func TestLargeSegmentsAreLinked(t *testing.T) {
-	simulate(t, func(w *world) {
+	simulateBothWays(t, func(w *world) {
 		l := w.create("a", "segment.bytes", "100000000")
 		w.produce(l, strings.Repeat("x", 2<<20))
-		w.must(w.once())
+		w.catchUp()
 		w.free.Store(3 << 19)
 		l.start = 1
-		w.must(w.once())
+		w.catchUp()
 		w.free.Store(math.MaxInt64)
 		w.produce(l, "y")
-		w.must(w.once())
+		w.catchUp()
 		l.start = 2
-		w.must(w.once())
+		w.catchUp()
 		w.checkRecords(w.early(), "a-0", "0:"+strings.Repeat("x", 2<<20)+" 1:y")
+	})
+}
+
+// TestLargePurges: the mirror goes on, whether or not the leader has overtaken it, and whatever has made its segments.
+func TestLargePurges(t *testing.T) {
+	large := strings.Repeat("x", 2<<20)
+	for name, c := range map[string]struct {
+		prepare func(*world, *fakeLog)
+		want    string
+	}{
+		"caught up": {func(*world, *fakeLog) {}, "2:new"},
+		"overtaken": {func(w *world, l *fakeLog) { w.produce(l, "unseen") }, "3:new"},
+		"a shorter retention": {func(w *world, _ *fakeLog) {
+			w.topics["a"].config["retention.ms"] = "1"
+			w.catchUp()
+		}, "2:new"},
+		"truncated": {func(w *world, l *fakeLog) {
+			w.produce(l, "lost")
+			w.catchUp()
+			l.elect(1)
+			w.catchUp()
+		}, "2:new"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateBothWays(t, func(w *world) {
+				l := w.create("a", "segment.bytes", "3000000")
+				w.produce(l, large+" "+large)
+				w.catchUp()
+				c.prepare(w, l)
+				l.start = l.end
+				w.catchUp()
+				w.produce(l, "new")
+				w.catchUp()
+				w.checkRecords(dir, "a-0", c.want)
+				dirs := w.listed()
+				w.checkRecords(dirs[len(dirs)-1], "a-0", "0:"+large+" 1:"+large)
+			})
+		})
+	}
+}
+
+// TestResolvedOnlyWhenItIs: a second topic with the same problem changes the message, but resolves nothing.
+func TestResolvedOnlyWhenItIs(t *testing.T) {
+	simulate(t, func(w *world) {
+		a, b := w.create("a"), w.create("b")
+		w.start()
+		w.do(func() { w.produce(a, "x y"); w.produce(b, "x y") })
+		w.disk.Fail(func(op memdisk.Op) error {
+			if strings.Contains(op.Path, "-stray") {
+				return syscall.EACCES
+			}
+			return nil
+		})
+		w.do(func() { b.start = 1 })
+		w.do(func() { a.start = 1 })
+		w.checkLogged("resolved", 0)
+		w.disk.Fail(nil)
+		w.do(func() {})
+		w.checkRecords(dir, "b-0", "1:y")
+		w.checkLogged("resolved", 1)
 	})
 }
 
 // TestLargePurgeAfterTail: the first purge ends within the first batch of a large segment, and the second takes all of it.
 func TestLargePurgeAfterTail(t *testing.T) {
-	simulate(t, func(w *world) {
+	simulateBothWays(t, func(w *world) {
 		large := strings.Repeat("y", 2<<20)
 		l := w.create("a", "segment.bytes", "100000000")
 		w.produce(l, "w,x "+large)
-		w.must(w.once())
+		w.catchUp()
 		for _, l.start = range []int64{1, 3} {
-			w.must(w.once())
+			w.catchUp()
 		}
 		w.checkRecords(w.early(), "a-0", "0:w 1:x 2:"+large)
 	})
@@ -382,15 +446,15 @@ func TestEarlierMirrorDeletes(t *testing.T) {
 
 // TestDeletedBeforeTheCopy: the leader's log starts within a batch, so the mirror gets records that are already deleted.
 func TestDeletedBeforeTheCopy(t *testing.T) {
-	simulate(t, func(w *world) {
+	simulateBothWays(t, func(w *world) {
 		l := w.create("a")
 		w.produce(l, "x,y,z")
 		l.start = 1
-		w.must(w.once())
+		w.catchUp()
 		w.aside(0)
 		w.checkLogged(earlyNotice, 0)
 		l.start = 2
-		w.must(w.once())
+		w.catchUp()
 		w.checkRecords(w.early(), "a-0", "1:y")
 	})
 }
@@ -475,18 +539,18 @@ func TestPurgeAfterMove(t *testing.T) {
 // TestPurgedOffsetsAreUsedAgain: a leader with a lower log start has either the same records, or after an unclean election others.
 func TestPurgedOffsetsAreUsedAgain(t *testing.T) {
 	for lost, want := range map[int][]string{0: {"0:x 1:y"}, 2: {"0:x 1:y", "0:u 1:v"}} {
-		simulate(t, func(w *world) {
+		simulateBothWays(t, func(w *world) {
 			l := w.create("a")
 			w.produce(l, "x y")
-			w.must(w.once())
+			w.catchUp()
 			l.start = 2
-			w.must(w.once())
+			w.catchUp()
 			l.elect(lost)
 			l.start = 0
 			w.produce(l, "u v")
-			w.must(w.once())
+			w.catchUp()
 			l.start = 2
-			w.must(w.once())
+			w.catchUp()
 			for i, path := range w.aside(len(want)) {
 				w.checkRecords(path, "a-0", want[i])
 			}

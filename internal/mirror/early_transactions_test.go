@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
@@ -35,39 +36,39 @@ func (w *world) checkCommitted(want []int64, dirs ...string) {
 
 // TestMarkerAfterPurge: the transactions are still open when their records are deleted.
 func TestMarkerAfterPurge(t *testing.T) {
-	simulate(t, func(w *world) {
+	simulateBothWays(t, func(w *world) {
 		l := w.create("a")
 		w.begin(l, 1)
 		w.begin(l, 2)
-		w.must(w.once())
+		w.catchUp()
 		l.start = 4
-		w.must(w.once())
+		w.catchUp()
 		w.checkCommitted(nil, w.early())
 		w.end(l, 1, batch.ControlAbort)
 		w.begin(l, 1)
 		w.end(l, 1, batch.ControlCommit)
-		w.must(w.once())
+		w.catchUp()
 		w.end(l, 2, batch.ControlCommit)
-		w.must(w.once())
+		w.catchUp()
 		w.checkCommitted([]int64{2, 3}, w.early())
 	})
 }
 
 // TestMarkerWasMissed: the commit of the producer's next transaction doesn't bring back the aborted one.
 func TestMarkerWasMissed(t *testing.T) {
-	simulate(t, func(w *world) {
+	simulateBothWays(t, func(w *world) {
 		l := w.create("a")
 		w.produce(l, "x")
 		w.begin(l, 1)
-		w.must(w.once())
+		w.catchUp()
 		w.end(l, 1, batch.ControlAbort)
 		l.start = l.end
 		w.begin(l, 1)
 		w.end(l, 1, batch.ControlCommit)
-		w.must(w.once())
+		w.catchUp()
 		w.checkCommitted([]int64{0}, w.early())
 		l.start = l.end
-		w.must(w.once())
+		w.catchUp()
 		w.checkCommitted([]int64{0, 4, 5}, w.aside(2)...)
 	})
 }
@@ -77,21 +78,21 @@ func TestMarkerWasMissed(t *testing.T) {
 func TestRandomPurges(t *testing.T) {
 	for seed := range uint64(fixture.Size(4, 30)) {
 		rng := rand.New(rand.NewPCG(seed, fixture.Seed()))
-		simulate(t, func(w *world) {
-			m := purgeModel{world: w, l: w.create("a", "retention.ms", oneDayMs), open: map[int64][]int64{}, purged: map[int64]bool{}}
+		simulateBothWays(t, func(w *world) {
+			m := purgeModel{world: w, l: w.create("a", "retention.ms", tenMinutesMs), open: map[int64][]int64{}, purged: map[int64]bool{}}
 			w.choose(100 * day)
 			for range 12 {
 				for range rng.IntN(8) {
 					m.write(rng)
 				}
-				w.must(w.once())
+				w.catchUp()
 				m.delete(rng)
-				w.must(w.once())
+				w.catchUp()
 			}
 			for producer := range m.open {
 				m.finish(producer, batch.ControlCommit)
 			}
-			w.must(w.once())
+			w.catchUp()
 			slices.Sort(m.committed)
 			if want := slices.DeleteFunc(m.committed, func(offset int64) bool { return !m.purged[offset] }); len(want) > 0 {
 				w.checkCommitted(want, w.early())
@@ -136,7 +137,7 @@ func (m *purgeModel) finish(producer int64, kind batch.ControlType) {
 
 func (m *purgeModel) delete(rng *rand.Rand) {
 	if rng.IntN(5) == 0 {
-		m.pass(2 * day)
+		m.pass(11 * time.Minute)
 		m.l.start = m.l.end
 		return
 	}

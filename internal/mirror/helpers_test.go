@@ -39,6 +39,8 @@ type world struct {
 	keep *layout.Keep
 	// free is the room that the disk reports.
 	free atomic.Int64
+	// keepsRunning makes catchUp use one mirror throughout.
+	keepsRunning bool
 
 	// These are set while the mirror runs.
 	m      *Mirror
@@ -71,6 +73,35 @@ func simulate(t *testing.T, test func(*world)) {
 		}()
 		test(w)
 	})
+}
+
+// simulateBothWays runs a test twice: catchUp starts a new mirror each time, or one mirror runs throughout. Only the latter
+// works on segments that it has written itself.
+func simulateBothWays(t *testing.T, test func(*world)) {
+	t.Run("single runs", func(t *testing.T) { simulate(t, test) })
+	t.Run("one mirror", func(t *testing.T) {
+		simulate(t, func(w *world) {
+			w.keepsRunning = true
+			test(w)
+		})
+	})
+}
+
+// catchUp lets a mirror copy what has changed in the cluster. The mirror must have no problem afterwards.
+func (w *world) catchUp() {
+	w.t.Helper()
+	if !w.keepsRunning {
+		w.must(w.once())
+		return
+	}
+	if w.m == nil {
+		w.start()
+	}
+	w.change(func() {})
+	w.pass(20 * time.Second) // the settings are read every 15 seconds
+	if problems := w.m.Summary().Problems; len(problems) > 0 {
+		w.t.Fatalf("the mirror has problems: %q", problems)
+	}
 }
 
 // pass lets some time pass, and waits until the mirror is idle.

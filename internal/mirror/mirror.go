@@ -8,7 +8,7 @@
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
 //	describe.go   saves the configuration of the cluster (settings.go), applies delayed changes (delay.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
-//	report.go     writes the status, logs problems, and notices when the mirror has caught up (up_to_date.go)
+//	report.go     writes the status, logs problems (problem_log.go), and notices when the mirror has caught up (up_to_date.go)
 //	bucket_*.go   commit states, if the directory is in a bucket. The commits of groups then wait for their records (held*.go)
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell

@@ -3,12 +3,10 @@ package mirror
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/partition"
@@ -20,15 +18,15 @@ var ErrFull = errors.New("the disk is full: the mirror waits, and goes on when t
 // problem is an error that some partitions, topics or tasks have in common.
 type problem struct {
 	err error
-	// first is the name of one of them, and count their number.
+	// names has all of them, and first is the least of these.
+	names []string
 	first string
-	count int
 }
 
 // Error returns the message with what it concerns.
 func (p *problem) Error() string {
-	if p.count > 1 {
-		return fmt.Sprintf("%s and %d more: %v", p.first, p.count-1, p.err)
+	if len(p.names) > 1 {
+		return fmt.Sprintf("%s and %d more: %v", p.first, len(p.names)-1, p.err)
 	}
 	return fmt.Sprintf("%s: %v", p.first, p.err)
 }
@@ -49,7 +47,7 @@ func (ps problems) add(what string, err error) {
 		ps[err.Error()] = p
 	}
 	p.first = min(p.first, what)
-	p.count++
+	p.names = append(p.names, what)
 }
 
 func (ps problems) sorted() []*problem {
@@ -92,48 +90,3 @@ func (f *failures) addTo(ps problems) {
 	}
 }
 
-// problemLog logs each problem when it begins and when it ends.
-type problemLog struct {
-	// temporary is the log for problems that usually end by themselves.
-	log, temporary *slog.Logger
-	began          map[string]time.Time
-	logged         map[string]bool
-}
-
-func newProblemLog(opts Options) *problemLog {
-	l := &problemLog{log: opts.Log, temporary: opts.Log, began: map[string]time.Time{}, logged: map[string]bool{}}
-	if opts.Once { // it fails if they last
-		l.temporary = opts.notices()
-	}
-	return l
-}
-
-// grace is how long a temporary problem must last to be logged. Most end sooner, with new metadata.
-const grace = 3 * time.Second
-
-func (l *problemLog) update(ps problems, now time.Time) {
-	for message := range l.began {
-		if ps[message] != nil {
-			continue
-		}
-		if l.logged[message] {
-			l.log.Info("resolved: " + message)
-		}
-		delete(l.began, message)
-		delete(l.logged, message)
-	}
-	for message, p := range ps {
-		if l.began[message].IsZero() {
-			l.began[message] = now
-		}
-		log, delay := l.log, time.Duration(0)
-		if cluster.IsTemporary(p.err) {
-			log = l.temporary
-			delay = grace
-		}
-		if !l.logged[message] && now.Sub(l.began[message]) >= delay {
-			l.logged[message] = true
-			log.Warn("can't copy, will try again", slog.String("cause", p.Error()))
-		}
-	}
-}

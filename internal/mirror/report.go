@@ -73,7 +73,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		p, caughtUp, err := r.status(now)
 		name := r.name
 		if !caughtUp && err == nil && p.Records > 0 || errors.Is(err, errWithheld) || errors.Is(err, errSilent) {
-			name = fmt.Sprintf("%s from offset %d", name, p.LogEndOffset)
+			name = fmt.Sprint(name, fromOffset, p.LogEndOffset)
 		}
 		if r.hasCommits() && cluster.LacksACL(err) && !isHeld(err) { // the poller is about to take over
 			caughtUp, err = false, nil

@@ -28,7 +28,8 @@ type Segment struct {
 	File *files.Handle
 	// hasSwapSuffix is true while the names of the segment's files end in layout.SuffixSwap.
 	hasSwapSuffix atomic.Bool
-	// inode is the inode number of the log file. It changes if a broker replaces the file.
+	// inode is the inode number of the log file. It changes if a broker replaces the file. It is 0 if this process has
+	// created the segment.
 	inode uint64
 
 	// size and next are the end of the published batches. They only grow, and next is stored
@@ -224,7 +225,7 @@ func (s *Segment) RemoveFiles(d disk.FS) error {
 }
 
 // WasReplaced reports whether another file now has the name of the segment's log. now describes
-// that file.
+// that file. It is for a log that another process writes. For our own logs, Gone tells that.
 func (s *Segment) WasReplaced(now disk.Info) bool {
 	if !s.Env.Renumbered() {
 		return now.Inode != s.inode

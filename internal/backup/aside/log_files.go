@@ -182,10 +182,10 @@ func (l *logCopy) link(s *segment.Segment) (ok bool, err error) {
 		l.logState = before
 		return false, nil //nolint:nilerr // the caller copies the segment
 	}
-	info, err := l.disk.Stat(path)
-	if err == nil && (s.WasReplaced(info) || s.Gone()) { // by the cleaner
-		err = fmt.Errorf("%s: %w", s.Path(layout.SuffixLog), layout.ErrDeleted)
+	// Only this process changes the mirror, and its cleaner marks a segment before another file gets the name.
+	if s.Gone() {
+		return true, fmt.Errorf("%s: %w", s.Path(layout.SuffixLog), layout.ErrDeleted)
 	}
 	l.Whole = s.Next()
-	return true, err
+	return true, nil
 }
