@@ -184,7 +184,7 @@ func parseResetRule(c *cli.Context, s source.Source, outside *outsideLog) (reset
 	switch flag := given[0]; flag {
 	case "since":
 		ms, err := timeFlag(c, flag, time.Now())
-		return outside.watchTime(reset.Since(s, time.UnixMilli(ms))), err
+		return outside.watchTime(reset.ToTime(time.UnixMilli(ms))), err
 	case "to-datetime":
 		ms, err := utcTimeFlag(c, flag, time.Now())
 		return outside.watchTime(reset.ToTime(time.UnixMilli(ms))), err

@@ -61,11 +61,16 @@ func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, t
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return 0, 0, r.incomplete()
 	}
-	if at == EarliestLocal && resp.Version < listOffsetsWithTiers || at == MaxTimestamp && resp.Version < listOffsetsWithMaxTimestamp {
+	if isTooOldFor(resp, at) {
 		return -1, -1, nil
 	}
 	p := &resp.Topics[0].Partitions[0]
 	return p.Offset, p.Timestamp, c.topicError(p.ErrorCode, "Read", r.Topic)
+}
+
+// isTooOldFor reports whether a broker has taken EarliestLocal or MaxTimestamp for an ordinary time.
+func isTooOldFor(resp *kmsg.ListOffsetsResponse, at int64) bool {
+	return at == EarliestLocal && resp.Version < listOffsetsWithTiers || at == MaxTimestamp && resp.Version < listOffsetsWithMaxTimestamp
 }
 
 // EpochEnd returns where a leader epoch ends in the leader's log. The end is −1 if the leader doesn't know.

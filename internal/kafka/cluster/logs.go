@@ -8,14 +8,14 @@ import (
 	"klogfs/internal/kafka/naming"
 )
 
-// End is a leader's answer about one end of a log.
+// End is a leader's answer about one end of a log. Timestamp is −1, unless it was asked for MaxTimestamp.
 type End struct {
-	Offset int64
-	Err    error
+	Offset, Timestamp int64
+	Err               error
 }
 
-// Ends asks a broker for the Earliest or the Latest offsets of partitions that it leads, together. The replicas of
-// a topic must be next to each other, and all must have the same value of Committed.
+// Ends is like ListOffset, for several partitions that a broker leads. The replicas of a topic must be next to each other,
+// and all must have the same value of Committed.
 func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica, at int64) (map[naming.TopicPartition]End, error) {
 	return c.ends(ctx, b, replicas, at, "Describe")
 }
@@ -31,9 +31,9 @@ func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int6
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
 				tp := naming.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-				ends[tp] = End{p.Offset, c.topicError(p.ErrorCode, operation, t.Topic)}
-				if at == EarliestLocal && resp.Version < listOffsetsWithTiers {
-					ends[tp] = End{Offset: -1}
+				ends[tp] = End{p.Offset, p.Timestamp, c.topicError(p.ErrorCode, operation, t.Topic)}
+				if isTooOldFor(resp, at) {
+					ends[tp] = End{Offset: -1, Timestamp: -1}
 				}
 			}
 		}

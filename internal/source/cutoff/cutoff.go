@@ -35,23 +35,11 @@ func Find(ctx context.Context, log source.State, ms int64) (Point, error) {
 	case !errors.Is(err, logstore.ErrNoRecord):
 		return Point{}, err
 	}
-	return scan(ctx, log, func(timestamp int64) bool { return timestamp >= ms || timestamp == noTimestamp })
+	return scan(ctx, log, ms)
 }
 
-// Scan reads a log up to its first record at or after a time, and returns that offset, or else the end of the log.
-//
-// It is for when a broker has found nothing. A broker searches only the first segment with a timestamp that is late enough. If
-// that record is below the log start offset, the broker finds nothing, although later segments may have such records.
-func Scan(ctx context.Context, log source.State, ms int64) (int64, error) {
-	if log.Err != nil {
-		return 0, log.Err
-	}
-	found, err := scan(ctx, log, func(timestamp int64) bool { return timestamp >= ms })
-	return found.Offset, err
-}
-
-// scan returns the first record at whose timestamp it is told to stop, or else the end of the log.
-func scan(ctx context.Context, log source.State, stopsAt func(timestamp int64) bool) (Point, error) {
+// scan returns the first record that is at or after a time or has no timestamp, or else the end of the log.
+func scan(ctx context.Context, log source.State, ms int64) (Point, error) {
 	from, err := log.LogStartOffset(ctx)
 	if err != nil {
 		return Point{}, err
@@ -71,8 +59,9 @@ func scan(ctx context.Context, log source.State, stopsAt func(timestamp int64) b
 				return Point{}, err
 			}
 			for r := new(batch.Record); records.Next(r); {
-				if r.Offset >= from && r.Offset < log.End && stopsAt(r.Timestamp) {
-					return Point{Offset: r.Offset, IsUndated: r.Timestamp == noTimestamp}, nil
+				isUndated := r.Timestamp == noTimestamp
+				if r.Offset >= from && r.Offset < log.End && (isUndated || r.Timestamp >= ms) {
+					return Point{Offset: r.Offset, IsUndated: isUndated}, nil
 				}
 			}
 			if err := records.Err(); err != nil {

@@ -57,7 +57,7 @@ func (r undatedReader) Read(ctx context.Context, only logstore.Selection, size i
 	return part, err
 }
 
-// TestUndated checks that Find stops at a record without a timestamp, and that Scan doesn't.
+// TestUndated checks that Find stops at a record without a timestamp.
 func TestUndated(t *testing.T) {
 	log := logWith(t, 100, 100, 200, 200, 300)
 	log.Reader = undatedReader{log.Reader, 3}
@@ -66,10 +66,6 @@ func TestUndated(t *testing.T) {
 		if got != want || err != nil {
 			t.Errorf("time %d: got %v, %v, want %v", ms, got, err, want)
 		}
-	}
-	got, err := Scan(t.Context(), log, 300)
-	if got != 4 || err != nil {
-		t.Errorf("Scan: got %d, %v, want 4", got, err)
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"klogfs/internal/base/callback"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
@@ -71,6 +73,9 @@ type Topic struct {
 	// These are the partitions of the last fetch and of the last survey.
 	fetchedLast, surveyed atomic.Pointer[Partition]
 	readThrough           atomic.Pointer[readThrough]
+	// timing is held while largest timestamps are surveyed. It guards timed, the last partition that has needed one.
+	timing *semaphore.Weighted
+	timed  *Partition
 
 	choosing sync.Mutex
 	keyless  produce.Sticky
@@ -178,7 +183,7 @@ func (s *Store) update(name string, found cluster.Topic, asked time.Time) {
 		return
 	}
 	if t == nil {
-		t = &Topic{s: s, name: name, id: found.ID, incarnation: cmp.Or(found.ID, layout.NewUUID())}
+		t = &Topic{s: s, name: name, id: found.ID, incarnation: cmp.Or(found.ID, layout.NewUUID()), timing: semaphore.NewWeighted(1)}
 		t.batchBytes.Store(mostBatchBytes)
 		c.topics[name] = t
 	}

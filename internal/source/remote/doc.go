@@ -5,7 +5,7 @@
 //	partition.go  requests to a leader, the ends of its log, and truncations
 //	by_name.go    what replaces topic IDs and leader epochs in a cluster without them
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
-//	records.go    single records, by offset and by time
+//	records.go    single records by offset; time.go: by time
 //	watch.go      the ends of many logs; fetcher.go: their record batches; traffic.go: which of them are read most;
 //	              search_window.go: how many are fetched at once
 //	*_ahead.go    fetching and decoding before a reader asks; lease.go: using their memory again

@@ -79,6 +79,7 @@ type logState struct {
 	// for each batch. perSecond is the rate of fetches in bytes. All are 0 before the first.
 	perOffset, perBatch, perSecond float64
 	disk                           diskSize
+	largest                        largestBelow
 }
 
 func newPartition(t *Topic, number int32, id uint32) *Partition {

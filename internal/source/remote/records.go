@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -194,28 +193,4 @@ func (p *Partition) Earliest(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	return p.first(ctx, start, end, logstore.Everything().Since)
-}
-
-// offsetSince returns the offset that the leader names for a time, or −1 if it has no such record.
-func (p *Partition) offsetSince(ctx context.Context, timestamp int64) (int64, error) {
-	if timestamp < 0 { // such numbers have other meanings
-		timestamp = cluster.Earliest
-	}
-	offset, _, err := p.listOffset(ctx, timestamp)
-	return offset, err
-}
-
-// OffsetForTime returns the offset of the first record at or after a time in milliseconds since 1970, or ErrNoRecord.
-func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
-	p.topic.check(ctx, metadataAge)
-	offset, err := p.offsetSince(ctx, timestamp)
-	switch {
-	case err != nil:
-		return 0, err
-	case offset < 0:
-		return 0, fmt.Errorf("time %d of %s: %w", timestamp, p.Name(), logstore.ErrNoRecord)
-	case p.s.ReadsCommitted() || timestamp < 0: // the leader may name an aborted record, or the start of an empty log
-		return p.first(ctx, offset, logstore.Everything().To, timestamp)
-	}
-	return offset, nil
 }

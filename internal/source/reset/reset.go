@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"klogfs/internal/source"
-	"klogfs/internal/source/cutoff"
 	"klogfs/logstore"
 )
 
@@ -63,52 +62,6 @@ func ToTime(t time.Time) Rule {
 		}
 		return min(offset, at.End), err // the record may have come just now
 	}
-}
-
-// Since is like ToTime, but reads a log in which a broker may have overlooked the record: see cutoff.Scan.
-func Since(s source.Source, t time.Time) Rule {
-	scanner := &timeScanner{source: s, ms: t.UnixMilli()}
-	scanner.logs = map[logstore.TopicPartition]source.State{}
-	scanner.found = map[logstore.TopicPartition]int64{}
-	return func(ctx context.Context, at Position) (int64, error) {
-		offset, err := ToTime(t)(ctx, at)
-		if err != nil || offset < at.End || at.Start == 0 || at.Start == at.End || !s.Info().Slow() {
-			return offset, err
-		}
-		return scanner.scan(ctx, at.Partition)
-	}
-}
-
-// A timeScanner reads each log once, however many groups are reset.
-type timeScanner struct {
-	source source.Source
-	ms     int64
-	logs   map[logstore.TopicPartition]source.State
-	found  map[logstore.TopicPartition]int64
-}
-
-func (s *timeScanner) scan(ctx context.Context, tp logstore.TopicPartition) (int64, error) {
-	if offset, ok := s.found[tp]; ok {
-		return offset, nil
-	}
-	if _, ok := s.logs[tp]; !ok {
-		logs, err := source.AwaitLogs(ctx, s.source.Watch(source.Topics{tp.Topic}), s.source.Info().Timeout)
-		if err != nil {
-			return 0, err
-		}
-		for _, log := range logs {
-			s.logs[log.TopicPartition] = log
-		}
-	}
-	log, ok := s.logs[tp]
-	if !ok {
-		return 0, logstore.ErrUnknownTopic
-	}
-	offset, err := cutoff.Scan(ctx, log, s.ms)
-	if err == nil {
-		s.found[tp] = offset
-	}
-	return offset, err
 }
 
 // A Plan has new offsets that aren't committed yet.

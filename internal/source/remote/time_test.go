@@ -1,0 +1,213 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
+	"klogfs/internal/test/fixture"
+	"klogfs/logstore"
+)
+
+// searchedCluster answers searches by time as Kafka does. Its logs have the timestamps 0, 10, … 990 at the same offsets.
+type searchedCluster struct {
+	wideCluster
+	// emptiedAt is the time of a first segment that the cleaner has emptied. A search for an earlier time finds nothing.
+	emptiedAt int64
+	// isOld makes it a release before 3.0. largestErr is its error for the largest timestamp.
+	isOld      bool
+	largestErr error
+	// afterSearch is called after each search that has found nothing.
+	afterSearch func()
+	requests    atomic.Int64
+}
+
+func newSearchedCluster(partitions int) *searchedCluster {
+	c := &searchedCluster{wideCluster: wideCluster{newFakeCluster(), partitions}, emptiedAt: -1, afterSearch: func() {}}
+	c.fill(100, 10)
+	c.roundTrip = roundTrip
+	return c
+}
+
+func (c *searchedCluster) ListOffset(ctx context.Context, r cluster.Replica, at int64) (offset, timestamp int64, err error) {
+	c.requests.Add(1)
+	offset, timestamp, err = c.fakeCluster.ListOffset(ctx, r, at)
+	isSearch := at >= 0
+	switch {
+	case at == cluster.MaxTimestamp && (c.isOld || c.largestErr != nil):
+		return -1, -1, c.largestErr
+	case isSearch && at <= c.emptiedAt, at != cluster.Latest && r.Committed && c.unstable > 0 && offset >= c.end()-c.unstable:
+		offset, timestamp = -1, -1
+	}
+	if isSearch && offset < 0 {
+		c.afterSearch()
+	}
+	return offset, timestamp, err
+}
+
+func (c *searchedCluster) Ends(ctx context.Context, _ cluster.Broker, all []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error) {
+	offset, timestamp, err := c.ListOffset(ctx, all[0], at)
+	return forEach(all, cluster.End{Offset: offset, Timestamp: timestamp, Err: err}), nil
+}
+
+func (c *searchedCluster) open(t *testing.T, isolation logstore.Isolation) []*Partition {
+	t.Helper()
+	opts := source.Options{Timeout: time.Minute}
+	opts.CacheDir = t.TempDir()
+	opts.Isolation = isolation
+	s, err := Open(t.Context(), c, opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	return s.catalog.topic("t").partitions()
+}
+
+// checkSearch compares the result of a search. It wants −1 for no record.
+func checkSearch(t *testing.T, p *Partition, timestamp, want int64) {
+	t.Helper()
+	got, err := p.OffsetForTime(t.Context(), timestamp)
+	if errors.Is(err, logstore.ErrNoRecord) {
+		got, err = -1, nil
+	}
+	if got != want || err != nil {
+		t.Errorf("time %d of %s: got %d, %v, want %d", timestamp, p.Name(), got, err, want)
+	}
+}
+
+// TestOverlookedRecords: a search finds the records that the leader overlooks, in a partition alone and in a survey of several.
+func TestOverlookedRecords(t *testing.T) {
+	for name, prepare := range map[string]func(*searchedCluster){
+		"Kafka 4":               func(*searchedCluster) {},
+		"before Kafka 3":        func(c *searchedCluster) { c.isOld = true },
+		"no largest timestamp":  func(c *searchedCluster) { c.largestErr = cluster.ErrUnsupported },
+		"an old record at last": func(c *searchedCluster) { c.add(batch.BuilderOptions{}, 5, "late") },
+		"new records all the time": func(c *searchedCluster) {
+			c.afterSearch = func() { c.add(batch.BuilderOptions{}, 1000+c.end(), "new") }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.Synctest(t, func(t *testing.T) {
+				c := newSearchedCluster(3)
+				c.emptiedAt = 2000
+				prepare(c)
+				for _, p := range c.open(t, logstore.ReadUncommitted) {
+					checkSearch(t, p, 0, 0)
+					checkSearch(t, p, 495, 500)
+					checkSearch(t, p, 990, 990)
+					checkSearch(t, p, 5000, -1)
+				}
+			})
+		})
+	}
+}
+
+// TestOverlookedAfterSurvey: a record that comes after a survey is found, too.
+func TestOverlookedAfterSurvey(t *testing.T) {
+	for name, notice := range map[string]func(*testing.T, *Partition){
+		"its end is known": func(t *testing.T, p *Partition) {
+			if _, _, err := p.Bounds(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"a second later": func(*testing.T, *Partition) { <-time.After(time.Second) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.Synctest(t, func(t *testing.T) {
+				c := newSearchedCluster(2)
+				c.emptiedAt = 2000
+				parts := c.open(t, logstore.ReadUncommitted)
+				for _, p := range parts {
+					checkSearch(t, p, 1500, -1)
+				}
+				c.add(batch.BuilderOptions{}, 1600, "new")
+				notice(t, parts[0])
+				checkSearch(t, parts[0], 1500, 1000)
+			})
+		})
+	}
+}
+
+// TestSearchDownloadsNoLog: if the leader is right to find nothing, at most the newest batch is fetched.
+func TestSearchDownloadsNoLog(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare       func(*searchedCluster)
+		want, fetches int64
+	}{
+		"no new record":  {func(*searchedCluster) {}, -1, 0},
+		"an empty log":   {func(c *searchedCluster) { c.start = c.end() }, -1, 0},
+		"before Kafka 3": {func(c *searchedCluster) { c.isOld = true }, -1, 2},
+		"a record just now": {func(c *searchedCluster) {
+			c.afterSearch = func() { c.add(batch.BuilderOptions{}, 2000, "new") }
+		}, 1000, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.Synctest(t, func(t *testing.T) {
+				cluster := newSearchedCluster(1)
+				c.prepare(cluster)
+				p := cluster.open(t, logstore.ReadUncommitted)[0]
+				checkSearch(t, p, 1500, c.want)
+				if got := p.s.fetches.Load(); got > c.fetches {
+					t.Errorf("%d fetches, want at most %d", got, c.fetches)
+				}
+			})
+		})
+	}
+}
+
+// TestSearchInOpenTransaction: a reader of committed records doesn't take the leader's −1 for an oversight.
+func TestSearchInOpenTransaction(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newSearchedCluster(1)
+		c.unstable = 10
+		p := c.open(t, logstore.ReadCommitted)[0]
+		got, err := p.offsetSince(t.Context(), 985)
+		if fetches := p.s.fetches.Load(); got != 990 || err != nil || fetches > 0 {
+			t.Errorf("got %d, %v after %d fetches, want 990 without any", got, err, fetches)
+		}
+	})
+}
+
+// TestSearchFailsWithoutLargestTimestamp: an answer that can't be confirmed is an error.
+func TestSearchFailsWithoutLargestTimestamp(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newSearchedCluster(2)
+		c.largestErr = kerr.KafkaStorageError
+		for _, p := range c.open(t, logstore.ReadUncommitted) {
+			if _, err := p.OffsetForTime(t.Context(), 1500); err == nil || errors.Is(err, logstore.ErrNoRecord) {
+				t.Errorf("%s: got %v, want the leader's error", p.Name(), err)
+			}
+		}
+	})
+}
+
+// TestSearchOfWideTopic: confirming that no partition has a new record takes a few requests in all.
+func TestSearchOfWideTopic(t *testing.T) {
+	const partitions, few = 64, 8
+	for _, atOnce := range []int{1, 16} {
+		fixture.Synctest(t, func(t *testing.T) {
+			c := newSearchedCluster(partitions)
+			parts := c.open(t, logstore.ReadUncommitted)
+			var g errgroup.Group
+			g.SetLimit(atOnce)
+			for _, p := range parts {
+				g.Go(func() error {
+					checkSearch(t, p, 1500, -1)
+					return nil
+				})
+			}
+			_ = g.Wait() // checkSearch has reported the errors
+			if got := c.requests.Load(); got > partitions+few {
+				t.Errorf("%d at once: %d requests for %d partitions", atOnce, got, partitions)
+			}
+		})
+	}
+}
