@@ -13,8 +13,11 @@ import (
 )
 
 // Every backup gets older than its retention. So in a copy, the retention and compaction of each topic wait until it gets a
-// record, or until the user asks for them. Readers append to the topics of the coordinators, so those wait until any other
-// topic gets a record.
+// record, or until the user changes them or asks for them. Readers append to the topics of the coordinators, so those wait
+// until any other topic gets a record.
+
+// waitsUntil tells users what ends a wait.
+const waitsUntil = "wait until a topic gets a record, another retention or another policy, or until klogfs clean or compact"
 
 // beginWaits makes all topics of a new copy wait. It must be called before the marker files are replaced.
 func (s *Store) beginWaits() {
@@ -46,6 +49,20 @@ func (s *Store) afterFirstRecord(log *partition.Log) {
 	}
 }
 
+// changesCleanup reports whether the user has given another retention or policy. A key that was only left out doesn't count.
+func changesCleanup(named, old, next map[string]string) bool {
+	return slices.ContainsFunc([]string{topicPolicyKey, "retention.ms", "retention.bytes"}, func(key string) bool {
+		_, isNamed := named[key]
+		before, wasSet := old[key]
+		after, isSet := next[key]
+		return isNamed && (before != after || wasSet != isSet)
+	})
+}
+
+func (s *Store) logEndOfWaits(topics ...string) {
+	s.log.Info("retention and compaction no longer wait", slog.String("topics", usertext.Summary(topics)))
+}
+
 // endWaitsOf ends the waits of the topics that has selects.
 func (s *Store) endWaitsOf(has func(topic string) bool) {
 	s.endWaits(slices.DeleteFunc(s.WaitingTopics(), func(topic string) bool { return !has(topic) }))
@@ -70,7 +87,7 @@ func (s *Store) endWaits(topics []string) {
 		s.catalog.setRecord(name, record)
 		changed[name] = &record
 	}
-	s.log.Info("retention and compaction no longer wait", slog.String("topics", usertext.Summary(topics)))
+	s.logEndOfWaits(topics...)
 	if err := s.writeChanges(changed); err != nil {
 		s.markersOutdated.Store(true)
 		s.log.Warn("can't save yet that topics no longer wait, so they would wait again after a crash", slog.Any("cause", err))
@@ -88,8 +105,7 @@ func (s *Store) Notices() []string {
 		return notices
 	}
 	if waiting := s.WaitingTopics(); len(waiting) > 0 {
-		notices = append(notices, "this store is a copy, so retention and compaction wait until a topic gets a record, "+
-			"or until klogfs clean or compact: "+usertext.Summary(waiting))
+		notices = append(notices, "this store is a copy, so retention and compaction "+waitsUntil+": "+usertext.Summary(waiting))
 	}
 	return notices
 }

@@ -90,6 +90,41 @@ func TestCopyWaitsForRecords(t *testing.T) {
 	awaitCompaction(keyed)
 }
 
+// Another retention or policy ends the wait of its topic, also after a kill. Other changes don't, nor does a key that is left out.
+func TestSettingsEndWait(t *testing.T) {
+	type settings = map[string]string
+	for name, c := range map[string]struct {
+		change   settings
+		replaces bool
+		ends     bool
+	}{
+		"retention.ms":          {change: settings{"retention.ms": "1000"}, ends: true},
+		"retention.bytes":       {change: settings{"retention.bytes": "1000"}, ends: true},
+		"cleanup.policy":        {change: settings{"cleanup.policy": "delete"}, ends: true},
+		"a removed policy":      {change: settings{"cleanup.policy": ""}, ends: true},
+		"a replaced retention":  {change: settings{"cleanup.policy": "compact", "retention.ms": "1"}, replaces: true, ends: true},
+		"the same policy":       {change: settings{"cleanup.policy": "compact"}},
+		"another key":           {change: settings{"flush.ms": "1"}},
+		"a policy that is left": {change: settings{"flush.ms": "1"}, replaces: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, _, _ := oldCopy(t)
+			s := teststore.Open(t, "/logs", logstore.Options{Disk: d})
+			alter := s.AlterTopicConfig
+			if c.replaces {
+				alter = s.AlterTopic
+			}
+			noErrors(t, alter("keyed", c.change))
+			want := allWaiting
+			if c.ends {
+				want = "__consumer_offsets old"
+			}
+			checkWaiting(t, s, want)
+			checkWaiting(t, teststore.Open(t, "/logs", logstore.Options{Disk: d.Kill()}), want)
+		})
+	}
+}
+
 // The end of a wait survives a kill, but not another copy over the directory, whichever release has made it.
 func TestCopyOverOpenedCopy(t *testing.T) {
 	d, marker, raw := oldCopy(t)

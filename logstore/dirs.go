@@ -108,6 +108,7 @@ func (s *Store) openDirs() error {
 		return fmt.Errorf("adopt: %w", err)
 	}
 	s.beginWaits()
+	s.passPolicyToTopics()
 	s.limitSavedPolicy()
 	marker, err := s.encodeMarker(s.catalog.records())
 	for _, d := range s.dirs {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/properties"
 	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore/config"
@@ -52,18 +53,48 @@ func (s *Store) recallProperties(d *logdir.Dir, saved config.Server) {
 	}
 }
 
+// The keys of the cleanup policy.
+const (
+	topicPolicyKey  = "cleanup.policy"
+	serverPolicyKey = "log.cleanup.policy"
+)
+
+// passPolicyToTopics makes a remembered compaction the own policy of the topics that have had it, and forgets it. Compaction
+// keeps their records from retention, but would delete records of later topics. The next marker files save both changes at once.
+func (s *Store) passPolicyToTopics() {
+	p := s.properties.Load()
+	policy := remembered.Without(p.saved, p.given)[serverPolicyKey]
+	if !properties.Compacts(policy) {
+		return
+	}
+	for name, record := range s.catalog.records() {
+		if _, hasOwn := record.Config[topicPolicyKey]; hasOwn {
+			continue
+		}
+		settings := map[string]string{topicPolicyKey: policy}
+		maps.Copy(settings, record.Config)
+		record.Config = settings
+		s.catalog.setRecord(name, record)
+		s.keptCompacted = append(s.keptCompacted, name)
+	}
+	found := map[*logdir.Dir]config.Server{}
+	for d, saved := range p.found {
+		found[d] = remembered.Without(saved, config.Server{serverPolicyKey: policy})
+	}
+	s.properties.Store(newProperties(p.given, found))
+}
+
 // limitSavedPolicy keeps a single command from turning on compaction for good. It may be meant for one topic, and at the
 // next start, the cleaner would delete records of the others. So the store remembers only that the policy lacks delete.
 func (s *Store) limitSavedPolicy() {
-	const key = "log.cleanup.policy"
 	p := *s.properties.Load()
-	if !s.opts.ByHand || !properties.Compacts(p.toSave[key]) || properties.Compacts(p.saved[key]) {
+	if !s.opts.ByHand || !properties.Compacts(p.toSave[serverPolicyKey]) || properties.Compacts(p.saved[serverPolicyKey]) {
 		return
 	}
 	for _, record := range s.catalog.records() {
-		if _, hasOwn := record.Config["cleanup.policy"]; !hasOwn {
+		if _, hasOwn := record.Config[topicPolicyKey]; !hasOwn {
 			p.toSave = maps.Clone(p.toSave)
-			p.toSave[key] = ""
+			p.toSave[serverPolicyKey] = ""
 			s.properties.Store(&p)
 			return
 		}
@@ -78,6 +109,10 @@ func (s *Store) propertyNotices() (notices []string) {
 	}
 	if !s.Writable() {
 		return notices
+	}
+	if len(s.keptCompacted) > 0 {
+		notices = append(notices, "log.cleanup.policy=compact of an earlier start doesn't apply to new topics, "+
+			"and is now the own cleanup.policy of these: "+usertext.Summary(s.keptCompacted))
 	}
 	if forgotten := remembered.Without(p.saved, p.toSave); len(forgotten) > 0 {
 		notices = append(notices, "replaced by a value that keeps less, and no longer remembered: "+remembered.Text(forgotten))

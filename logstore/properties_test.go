@@ -40,7 +40,7 @@ func TestRememberedProperties(t *testing.T) {
 		"log.retention.ms=-1; log.retention.hours=169":                    "log.retention.hours=169",
 		"log.retention.ms=-1; log.retention.minutes=1":                    "",
 		"log.retention.hours=-1 log.retention.ms=1":                       "",
-		"log.cleanup.policy=compact; log.retention.hours=168":             "log.cleanup.policy=compact",
+		"log.cleanup.policy=compact; log.retention.hours=168":             "",
 		"log.cleanup.policy=":                                             "log.cleanup.policy=",
 		"log.cleanup.policy=; log.cleanup.policy=compact,delete":          "",
 		"log.cleaner.enable=false; log.cleaner.enable=true":               "",
@@ -65,6 +65,72 @@ func TestCommandLeavesNoCompaction(t *testing.T) {
 	d, _, _ := oldCopy(t)
 	teststore.Close(t, teststore.Open(t, "/logs", logstore.Options{Disk: d, Config: serverOf("log.cleanup.policy=compact")}))
 	checkRemembered(t, teststore.Open(t, "/logs", logstore.Options{Disk: d}), "log.cleanup.policy=")
+}
+
+// A remembered compaction stays with the topics that have had it. Other topics get the default policy.
+func TestCompactionStaysWithItsTopics(t *testing.T) {
+	d := memdisk.New()
+	dirs := []string{"/a", "/b"}
+	start := func(given string) *logstore.Store {
+		d = d.Kill()
+		return openDirs(t, dirs, logstore.Options{Disk: d, Config: serverOf(given)})
+	}
+	s := start("log.cleanup.policy=compact log.retention.hours=200")
+	noErrors(t, s.CreateTopic("table", 1, nil), s.CreateTopic("own", 1, map[string]string{"cleanup.policy": "compact,delete"}))
+	checkPolicies(t, openDirs(t, dirs, logstore.Options{Disk: d, ReadOnly: true}), "own=compact,delete table=compact")
+	s = start("")
+	if got := strings.Join(s.Notices(), "\n"); !strings.Contains(got, "cleanup.policy of these: table") {
+		t.Errorf("notices: %q", got)
+	}
+	noErrors(t, s.CreateTopic("events", 1, nil))
+	const want = "events=delete own=compact,delete table=compact"
+	checkPolicies(t, s, want)
+	checkPolicies(t, start(""), want)
+	checkPolicies(t, openDirs(t, dirs, logstore.Options{Disk: d, ReadOnly: true}), want)
+	checkRemembered(t, start(""), "log.retention.hours=200")
+}
+
+// If the disk is too full to save that a compaction has passed to its topics, no new topic is saved without that.
+func TestCompactionPassesOnFullDisk(t *testing.T) {
+	d := memdisk.New()
+	s := teststore.Open(t, "/logs", logstore.Options{Disk: d, Config: serverOf("log.cleanup.policy=compact")})
+	noErrors(t, s.CreateTopic("table", 1, nil), s.Close())
+	d.Fail(func(op memdisk.Op) error {
+		if strings.Contains(op.Path, layout.MarkerFile) {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	s = teststore.Open(t, "/logs", logstore.Options{Disk: d})
+	checkPolicies(t, s, "table=compact")
+	d.Fail(nil)
+	noErrors(t, s.CreateTopic("events", 1, nil))
+	checkPolicies(t, teststore.Open(t, "/logs", logstore.Options{Disk: d.Kill()}), "events=delete table=compact")
+}
+
+func openDirs(t *testing.T, dirs []string, opts logstore.Options) *logstore.Store {
+	t.Helper()
+	s, err := logstore.Open(dirs, opts)
+	noErrors(t, err)
+	t.Cleanup(func() { _ = s.Close() }) // its disk may have been killed
+	return s
+}
+
+func checkPolicies(t *testing.T, s *logstore.Store, want string) {
+	t.Helper()
+	var got []string
+	for _, topic := range s.Topics() {
+		settings, err := s.EffectiveConfig(topic.Name)
+		noErrors(t, err)
+		policy := settings["cleanup.policy"].Value
+		if applied := teststore.Partition(t, s, topic.Name+"-0").Config(); applied.Compact != strings.Contains(policy, "compact") {
+			t.Errorf("the log of %s doesn't have the policy %s", topic.Name, policy)
+		}
+		got = append(got, topic.Name+"="+policy)
+	}
+	if strings.Join(got, " ") != want {
+		t.Errorf("the policies are %q, want %q", got, want)
+	}
 }
 
 // An editor may have saved the marker file. Damage is an error.

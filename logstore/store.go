@@ -45,6 +45,8 @@ type Store struct {
 
 	// properties adds the remembered server properties to opts.Config, which has only the given ones.
 	properties atomic.Pointer[serverProperties]
+	// keptCompacted has the topics to which Open has passed a remembered compaction.
+	keptCompacted []string
 	// copies has the log directories that Open has found to be new copies. wasCopy is set if one ever lacked its lock file.
 	copies  []*logdir.Dir
 	wasCopy bool

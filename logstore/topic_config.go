@@ -71,13 +71,13 @@ func (s *Store) EffectiveConfig(topic string) (map[string]config.Value, error) {
 func (s *Store) TopicDefaults() config.Server { return maps.Clone(s.serverConfig()) }
 
 // AlterTopic replaces the configuration that was set for a topic and makes it durable. The new
-// configuration applies to later appends. AlterTopic returns ErrUnknownTopic, ErrInvalidConfig,
-// ErrReadOnly or an error of the disk. After an error, the configuration is unchanged.
+// configuration applies to later appends. Giving another retention or policy ends Topic.CleanupWaits.
+// AlterTopic returns ErrUnknownTopic, ErrInvalidConfig, ErrReadOnly or an error of the disk. After an error, the configuration is unchanged.
 func (s *Store) AlterTopic(name string, settings map[string]string) error {
 	if err := config.ValidateTopic(settings); err != nil {
 		return err
 	}
-	return s.alterTopic(name, func(map[string]string) map[string]string { return maps.Clone(settings) })
+	return s.alterTopic(name, settings, func(map[string]string) map[string]string { return maps.Clone(settings) })
 }
 
 // AlterTopicConfig is like AlterTopic, but changes only some keys. An empty value removes a key from
@@ -86,7 +86,7 @@ func (s *Store) AlterTopicConfig(name string, changes map[string]string) error {
 	if err := config.ValidateTopicChanges(changes); err != nil {
 		return err
 	}
-	return s.alterTopic(name, func(old map[string]string) map[string]string {
+	return s.alterTopic(name, changes, func(old map[string]string) map[string]string {
 		settings := map[string]string{}
 		maps.Copy(settings, old)
 		for key, value := range changes {
@@ -100,8 +100,8 @@ func (s *Store) AlterTopicConfig(name string, changes map[string]string) error {
 	})
 }
 
-// alterTopic replaces a topic's own configuration with the result of change.
-func (s *Store) alterTopic(name string, change func(map[string]string) map[string]string) error {
+// alterTopic replaces a topic's own configuration with the result of change. named has the keys that the user has given.
+func (s *Store) alterTopic(name string, named map[string]string, change func(map[string]string) map[string]string) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	if err := s.checkWritable(); err != nil {
@@ -111,15 +111,23 @@ func (s *Store) alterTopic(name string, change func(map[string]string) map[strin
 	if !ok {
 		return fmt.Errorf("%s: %w", name, ErrUnknownTopic)
 	}
-	record.Config = change(record.Config)
+	old := record.Config
+	record.Config = change(old)
+	endsWait := record.CleanupWaits && changesCleanup(named, old, record.Config)
+	if endsWait {
+		record.CleanupWaits = false
+	}
 	if _, err := s.writeRecord(name, record); err != nil {
 		return err
 	}
 	s.configure(record.Config, s.catalog.partitionsOf(name)...)
 	s.catalog.afterChange.Call()
 	s.log.Info("topic configured", slog.String("topic", name), slog.Any("config", record.Config))
+	if endsWait {
+		s.logEndOfWaits(name)
+	}
 	if record.CleanupWaits {
-		s.log.Warn("the store is a copy, so the topic's retention and compaction wait for a record or for klogfs clean", slog.String("topic", name))
+		s.log.Warn("the store is a copy, so the topic's retention and compaction still "+waitsUntil, slog.String("topic", name))
 	}
 	s.retainIfFull()
 	return nil

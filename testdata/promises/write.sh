@@ -12,9 +12,10 @@ case $#:${1:-} in
 2:registry) test=TestRegistryGoesOn ;;
 2:serve) test=TestServedGroupsGoOn ;;
 2:copy) test=TestCopiesKeepRecords ;;
+2:policy) test=TestSavedCompactionStays ;;
 2:restore) test=TestRestoresGoOn ;;
 *)
-	echo "usage: $0 store|mirror|bucket|aside|transactions|groups|registry|serve|copy|restore COMMIT" >&2
+	echo "usage: $0 store|mirror|bucket|aside|transactions|groups|registry|serve|copy|policy|restore COMMIT" >&2
 	exit 2
 	;;
 esac

@@ -57,6 +57,8 @@ var (
 	serveFormat = format{"serve", "state/*/klogfs.json", layout.MarkerVersion}
 	// copyFormat is a store that remembers server properties, a copy of its raw/, and a copy that was opened.
 	copyFormat = format{"copy", "data/klogfs.json", layout.MarkerVersion}
+	// policyFormat is a store that remembers log.cleanup.policy=compact, and a copy of its raw/.
+	policyFormat = format{"policy", "data/klogfs.json", layout.MarkerVersion}
 	// restoreFormat is an interrupted restore into a running cluster.
 	restoreFormat = format{"restore", journalPattern, replay.JournalVersion}
 )
@@ -75,6 +77,7 @@ var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 func TestEveryFormatVersionHasArchives(t *testing.T) {
 	all := []format{
 		storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, groupsFormat, registryFormat, serveFormat, copyFormat, restoreFormat,
+		policyFormat,
 	}
 	for _, f := range all {
 		for version := 1; version <= f.version; version++ {
