@@ -124,12 +124,12 @@ func (m *Mount) owner(a *fuse.Attr) {
 	a.Uid, a.Gid = m.opts.UID, m.opts.GID
 }
 
-// dirAttr fills in the attributes of a directory. mutable says whether entries can be created or
-// deleted in it.
-func (m *Mount) dirAttr(a *fuse.Attr, mutable bool) {
+// dirAttr fills in the attributes of a directory. Outside raw/, all writers may try to change each directory.
+// Otherwise, the kernel would refuse the removals of other users, and removalGuard would never learn of them.
+func (m *Mount) dirAttr(a *fuse.Attr, isRaw bool) {
 	m.owner(a)
 	a.Mode = syscall.S_IFDIR | 0o555
-	if mutable && m.store.Writable() {
+	if !isRaw && m.store.Writable() {
 		a.Mode |= writable
 	} else {
 		a.Mode |= ownerWritable // so that a copy of the directory can be deleted

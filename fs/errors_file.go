@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -16,7 +17,7 @@ import (
 
 var idErrors = inode(syscall.S_IFREG, 0, kindErrors, 0)
 
-// errorsFile has the newest refusals and warnings of a mount, because a program gets only an errno.
+// errorsFile has the newest refusals, warnings and removals of a mount, because a program gets only an errno.
 type errorsFile struct {
 	mu    sync.Mutex
 	lines []errorLine // the newest is last
@@ -28,24 +29,42 @@ type errorLine struct {
 	kind  string
 	text  string
 	times int
+	// names is set in a line that lists things, such as deleted keys. It has the newest of them.
+	names []string
 }
 
 // The limits of the file.
 const (
 	errorLines     = 100
 	errorLineBytes = 1000
+	errorLineNames = 10
 )
 
 func (f *errorsFile) add(kind, text string) { f.addKeeping(kind, text, kind) }
 
 // addKeeping adds a line, and never pushes out the one of the kind keep.
 func (f *errorsFile) addKeeping(kind, text, keep string) {
-	line := errorLine{time.Now(), usertext.Clip(kind, errorLineBytes), usertext.Escape(usertext.Clip(text, errorLineBytes)), 1}
-	keep = usertext.Clip(keep, errorLineBytes)
+	f.put(newErrorLine(kind, text), usertext.Clip(keep, errorLineBytes))
+}
+
+// addName adds a name to the line that begins with a heading.
+func (f *errorsFile) addName(heading, name string) {
+	line := newErrorLine(heading, heading)
+	line.names = []string{usertext.Escape(usertext.Clip(name, errorLineBytes/errorLineNames))}
+	f.put(line, line.kind)
+}
+
+func newErrorLine(kind, text string) errorLine {
+	return errorLine{when: time.Now(), kind: usertext.Clip(kind, errorLineBytes), text: usertext.Escape(usertext.Clip(text, errorLineBytes)), times: 1}
+}
+
+func (f *errorsFile) put(line errorLine, keep string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if i := slices.IndexFunc(f.lines, func(l errorLine) bool { return l.kind == line.kind }); i >= 0 {
 		line.times += f.lines[i].times
+		line.names = append(f.lines[i].names, line.names...)
+		line.names = line.names[max(len(line.names)-errorLineNames, 0):]
 		f.lines = slices.Delete(f.lines, i, i+1)
 	}
 	if len(f.lines) == errorLines {
@@ -62,12 +81,23 @@ func (m *Mount) errorsContent(context.Context) (content, error) {
 	c := content{modified: m.started}
 	for _, l := range m.errors.lines {
 		c.data, c.modified = fmt.Appendf(c.data, "%s %s", l.when.Format(time.RFC3339), l.text), l.when
-		if l.times > 1 {
-			c.data = fmt.Appendf(c.data, " (%d times)", l.times)
-		}
+		c.data = append(c.data, l.suffix()...)
 		c = c.line()
 	}
 	return c, nil
+}
+
+// suffix returns the names of a line, or else how often it was added.
+func (l *errorLine) suffix() string {
+	switch more := l.times - len(l.names); {
+	case l.names != nil && more > 0:
+		return fmt.Sprintf(" %s and %d more", strings.Join(l.names, ", "), more)
+	case l.names != nil:
+		return " " + strings.Join(l.names, ", ")
+	case l.times > 1:
+		return fmt.Sprintf(" (%d times)", l.times)
+	}
+	return ""
 }
 
 // errno returns the errno for an error, and puts the cause into the log and the file errors. name is a path in the

@@ -30,7 +30,8 @@ var ErrNoFUSE = errors.New("FUSE is not available")
 type Options struct {
 	// AllowOther lets other users access the mount. The kernel checks modes and owners.
 	AllowOther bool
-	// AllowDelete lets rmdir delete topics and partitions, and an emptied config shorten retention.
+	// AllowDelete lets rmdir delete topics and partitions, an emptied config shorten retention, and a process remove keys and
+	// committed offsets right after it was refused another removal.
 	AllowDelete bool
 	// ExactSizes gives every program the exact size of a view, however long measuring takes.
 	ExactSizes bool
@@ -75,6 +76,7 @@ type Mount struct {
 	writers recentWriters
 	guests  recentWriters
 	removed removals
+	guard   removalGuard
 	nodes   versions
 	reads   readFlags
 	appends requestSet
@@ -126,7 +128,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	for _, dir := range store.LogDirs() {
 		m.noPassthrough[dir] = m.isBucket || system.IsStacked(dir) // the kernel can't read files there without klogfs
 	}
-	m.root = &rootNode{dirNode{node{m: m}, true}}
+	m.root = &rootNode{dirNode{node: node{m: m}}}
 	raw := gofs.NewNodeFS(m.root, &gofs.Options{
 		NullPermissions: true, UID: opts.UID, GID: opts.GID,
 	})

@@ -55,11 +55,12 @@ func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 // dirNode is embedded in all directories.
 type dirNode struct {
 	node
-	mutable bool // whether entries can be created or deleted
+	// isRaw is set in raw/, whose modes end up in copies.
+	isRaw bool
 }
 
 // attr fills in the attributes.
-func (n *dirNode) attr(a *fuse.Attr) { n.m.dirAttr(a, n.mutable) }
+func (n *dirNode) attr(a *fuse.Attr) { n.m.dirAttr(a, n.isRaw) }
 
 // Setattr allows requests that change nothing: after mkdir, some tools set the mode that the
 // directory already has.
@@ -109,10 +110,14 @@ func (n *dirNode) Mkdir(context.Context, string, uint32, *fuse.EntryOut) (*gofs.
 }
 
 // Rmdir refuses. Directories in which directories can be deleted have their own Rmdir.
-func (n *dirNode) Rmdir(context.Context, string) syscall.Errno { return n.denied() }
+func (n *dirNode) Rmdir(ctx context.Context, _ string) syscall.Errno {
+	return n.refuseRemoval(ctx, errProtected)
+}
 
 // Unlink refuses.
-func (n *dirNode) Unlink(context.Context, string) syscall.Errno { return n.denied() }
+func (n *dirNode) Unlink(ctx context.Context, _ string) syscall.Errno {
+	return n.refuseRemoval(ctx, errProtected)
+}
 
 // Mknod refuses.
 func (n *dirNode) Mknod(context.Context, string, uint32, uint32, *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {

@@ -46,6 +46,7 @@ func (n *committedNode) fileID(k kind) gofs.StableAttr {
 
 // Lookup finds a file.
 func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	defer n.m.guard.hold(ctx)()
 	if name == nameOffset {
 		return n.enterSmallFile(ctx, n.fileID(kindCommittedOffset), n.offset, n.offsetFile(), out)
 	}
@@ -84,11 +85,20 @@ func (n *committedNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Er
 // Unlink deletes the committed offset. The other files depend on it, and can't be deleted while
 // it exists.
 func (n *committedNode) Unlink(ctx context.Context, name string) syscall.Errno {
-	_, err := n.committed(ctx)
-	if name != nameOffset && err == nil {
-		return n.denied()
+	if name == nameOffset {
+		return n.deleteOffsets(ctx, n.group, n.tp)
 	}
-	return n.deleteOffsets(ctx, n.group, n.tp)
+	if errno := n.checkGuard(ctx); errno != 0 {
+		return errno
+	}
+	_, err := n.committed(ctx)
+	switch {
+	case err == nil:
+		return n.refuseRemoval(ctx, errManaged)
+	case hasNoCommits(err):
+		return 0
+	}
+	return n.m.errno("remove", n.pathOf(name), err)
 }
 
 // lag returns how many offsets the group is behind.

@@ -23,6 +23,7 @@ type groupsNode struct{ dirNode }
 // which tools look up everywhere (.git), and the names of files in a partition's directory, so
 // that cat */values works.
 func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	defer n.m.guard.hold(ctx)()
 	group, ok := tree.Unescape(name)
 	if !ok {
 		n.m.refused(n.pathOf(name), errors.New("not the name of a group; write % as %25, and encode nothing else but / and control characters"))
@@ -38,7 +39,7 @@ func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 	if err != nil {
 		return nil, n.m.errno("look up group", name, err)
 	}
-	dir := &groupNode{dirNode{node{m: n.m}, true}, group}
+	dir := &groupNode{dirNode{node: node{m: n.m}}, group}
 	return n.enterDir(ctx, dir, namedInode(syscall.S_IFDIR, 0, kindGroup, group), out), 0
 }
 
@@ -82,19 +83,30 @@ func (n *groupsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 
 // deleteOffsets deletes the offsets that a group committed for some partitions, or for all if none is
 // given. It does nothing if there are none.
-func (n *node) deleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) syscall.Errno {
+func (n *dirNode) deleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) syscall.Errno {
+	if errno := n.checkGuard(ctx); errno != 0 {
+		return errno
+	}
 	err := n.m.store.DeleteOffsets(ctx, group, partitions...)
 	if hasNoCommits(err) {
 		return 0
 	}
 	if err == nil {
-		name := group
-		for _, tp := range partitions {
-			name += "/" + tp.String()
-		}
-		n.m.removed.add(tree.GroupsDir, name)
+		n.m.reportDeletedOffsets(group, partitions)
 	}
 	return n.m.errno("delete offsets", group, err)
+}
+
+func (m *Mount) reportDeletedOffsets(group string, partitions []logstore.TopicPartition) {
+	heading := tree.GroupsDir + "/" + group + ": deleted the committed offsets of"
+	if len(partitions) == 0 {
+		m.removed.add(tree.GroupsDir, group)
+		m.errors.addName(heading, "all partitions")
+	}
+	for _, tp := range partitions {
+		m.removed.add(tree.GroupsDir, group+"/"+tp.String())
+		m.errors.addName(heading, tp.String())
+	}
 }
 
 // groupNode is a consumer group, with a directory for each partition.
@@ -106,6 +118,7 @@ type groupNode struct {
 // Lookup finds a partition that the group has committed an offset for. In a writable store it
 // finds any partition that exists.
 func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	defer n.m.guard.hold(ctx)()
 	if name == tree.OffsetsFile {
 		return n.enterQuery(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, name), n.openOffsets, out)
 	}
@@ -113,7 +126,7 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if err != nil {
 		return nil, syscall.ENOENT
 	}
-	dir := &committedNode{dirNode{node{m: n.m}, true}, n.group, tp}
+	dir := &committedNode{dirNode{node: node{m: n.m}}, n.group, tp}
 	p, err := n.m.store.Partition(ctx, tp)
 	if err == nil {
 		if errno := n.m.await(ctx, p); errno != 0 {

@@ -40,7 +40,7 @@ func (n *topicNode) enterKeys(ctx context.Context, out *fuse.EntryOut) (*gofs.In
 		return nil, syscall.ENOENT
 	}
 	log.KeysStatus()
-	return n.enterDir(ctx, &keysNode{dirNode{node{m: n.m}, true}, log, n.first.ID()}, n.idKeys(), out), 0
+	return n.enterDir(ctx, &keysNode{dirNode{node: node{m: n.m}}, log, n.first.ID()}, n.idKeys(), out), 0
 }
 
 // keysNode is keys/, with a file for each key that holds its newest value.
@@ -122,6 +122,9 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	case !ok:
 		return syscall.ENOENT
 	}
+	if errno := n.checkGuard(ctx); errno != 0 {
+		return errno
+	}
 	if errno := n.await(ctx); errno != 0 {
 		return errno
 	}
@@ -132,7 +135,9 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 		return 0
 	}
 	if err == nil {
-		n.m.removed.add(tree.TopicsDir+"/"+n.log.Name()+"/"+nameKeys, name)
+		dir := tree.TopicsDir + "/" + n.log.Name() + "/" + nameKeys
+		n.m.removed.add(dir, name)
+		n.m.errors.addName(dir+": deleted", name)
 	}
 	return n.m.errno("delete key", f.name, err)
 }

@@ -20,7 +20,7 @@ type partitionNode struct {
 }
 
 func newPartitionNode(m *Mount, p Partition) *partitionNode {
-	return &partitionNode{dirNode{node{m: m}, false}, p}
+	return &partitionNode{dirNode{node: node{m: m}}, p}
 }
 
 func (n *partitionNode) deleted() bool { return n.p.Deleted() }
@@ -159,7 +159,7 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 		return n.enterFetch(ctx, out)
 	}
 	if name == schema.Dir && n.m.opts.Schemas != nil {
-		return n.enterDir(ctx, &schemasNode{dirNode{node{m: n.m}, false}, n.p}, n.id(syscall.S_IFDIR, kindSchemas), out), 0
+		return n.enterDir(ctx, &schemasNode{dirNode{node: node{m: n.m}}, n.p}, n.id(syscall.S_IFDIR, kindSchemas), out), 0
 	}
 	if f, ok := followFormats[name]; ok {
 		if errno := n.m.await(ctx, n.p); errno != 0 {
@@ -179,9 +179,9 @@ func (n *partitionNode) lookup(ctx context.Context, name string, k kind, id gofs
 	case kindWriteBatch:
 		return n.enterWriter(ctx, name, n.p, n.p.(source.BatchTarget).NewBatchWriter, id, out), 0
 	case kindOffsets:
-		return n.enterDir(ctx, &offsetsNode{dirNode{node{m: n.m}, false}, n.p}, id, out), 0
+		return n.enterDir(ctx, &offsetsNode{dirNode{node: node{m: n.m}}, n.p}, id, out), 0
 	case kindTimes:
-		return n.enterDir(ctx, &timesNode{dirNode{node{m: n.m}, false}, n.p}, id, out), 0
+		return n.enterDir(ctx, &timesNode{dirNode{node: node{m: n.m}}, n.p}, id, out), 0
 	case kindSegments:
 		return n.enterLink(ctx, id, fixedTarget("../"+tree.RawDir+"/"+n.p.Name()), out)
 	case kindPartitionStatus:

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
+	"path"
 	"slices"
 	"strconv"
 	"syscall"
@@ -13,6 +15,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/raw"
 )
@@ -44,7 +47,7 @@ func (n *rawNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	dir := &rawPartitionNode{dirNode{node{m: n.m}, false}, raw}
+	dir := &rawPartitionNode{dirNode{node: node{m: n.m}, isRaw: true}, raw}
 	return n.enterDir(ctx, dir, inode(syscall.S_IFDIR, p.ID(), kindRawPartition, 0), out), 0
 }
 
@@ -57,7 +60,18 @@ func (n *rawNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	for _, p := range n.m.store.Partitions(ctx) {
 		entries = append(entries, entry(p.Name(), inode(syscall.S_IFDIR, p.ID(), kindRawPartition, 0)))
 	}
+	if err := n.store.CheckLogDirs(); err != nil {
+		return nil, n.m.listingErrno(tree.RawDir, err)
+	}
 	return listEntries(entries...)
+}
+
+// listingErrno reports why a directory in raw/ can't be listed. The errno is always EIO: glibc takes ENOENT for the end of the
+// listing, and rsync --delete would then empty its copy.
+func (m *Mount) listingErrno(name string, err error) syscall.Errno {
+	m.log.Error("list", slog.String("name", name), slog.Any("cause", err))
+	m.refused(name, err)
+	return syscall.EIO
 }
 
 // rawPartitionNode is a partition's directory in raw/, with its segments.
@@ -130,8 +144,16 @@ func (n *rawPartitionNode) Readdir(ctx context.Context) (gofs.DirStream, syscall
 	if err == nil {
 		files, err = n.p.RawFiles()
 	}
+	name := path.Join(tree.RawDir, n.p.Name())
+	if gone := n.m.can.Raw.CheckLogDirs(); gone != nil {
+		return nil, n.m.listingErrno(name, gone)
+	}
 	if err != nil {
-		return nil, n.errnoUnlessDeleted(ctx, "list", n.p.Name(), err)
+		_, _ = n.m.store.Partition(ctx, n.p.TopicPartition()) // so that the store notices if a broker has deleted it
+		if errno := n.deletedErrno(ctx); errno != 0 {
+			return nil, errno
+		}
+		return nil, n.m.listingErrno(name, err)
 	}
 	entries := make([]fuse.DirEntry, 0, len(files))
 	for _, f := range files {

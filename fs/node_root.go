@@ -57,10 +57,10 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		}
 	case tree.RawDir:
 		if store := n.m.can.Raw; store != nil {
-			return n.enterDir(ctx, &rawNode{dirNode{node{m: n.m}, false}, store}, idRaw, out), 0
+			return n.enterDir(ctx, &rawNode{dirNode{node: node{m: n.m}, isRaw: true}, store}, idRaw, out), 0
 		}
 	case tree.GroupsDir:
-		return n.enterDir(ctx, &groupsNode{dirNode{node{m: n.m}, true}}, idGroups, out), 0
+		return n.enterDir(ctx, &groupsNode{dirNode{node: node{m: n.m}}}, idGroups, out), 0
 	case tree.ControlFile:
 		if n.m.can.Keeper != nil {
 			return n.enterControl(ctx, out)
@@ -72,7 +72,7 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 			return n.enterQuery(ctx, idSizes, func(context.Context) (gofs.FileHandle, error) { return &sizesHandle{n.m}, nil }, out)
 		}
 	case tree.TopicsDir:
-		return n.enterDir(ctx, &topicsNode{dirNode{node{m: n.m}, true}}, idTopics, out), 0
+		return n.enterDir(ctx, &topicsNode{dirNode{node: node{m: n.m}}}, idTopics, out), 0
 	}
 	p, errno := n.m.partition(ctx, name)
 	if errno != 0 {
@@ -137,23 +137,27 @@ func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.E
 
 // Rmdir deletes a partition, if the mount allows it.
 func (n *rootNode) Rmdir(ctx context.Context, name string) syscall.Errno {
+	if name == tree.GroupsDir {
+		return n.refuseToRemoveParent(ctx, name)
+	}
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
-		return n.denied() // topics, groups, raw
+		return n.refuseRemoval(ctx, errProtected) // topics, raw
 	}
 	if _, errno := n.m.partition(ctx, name); errno != 0 {
 		return errno
 	}
-	return n.m.deletion(name, func() error { return n.m.store.DeletePartition(ctx, tp) })
+	return n.m.deletion(ctx, name, func() error { return n.m.store.DeletePartition(ctx, tp) })
 }
 
 // deletion calls remove, which deletes some partitions of a topic, if the mount allows deletions.
-func (m *Mount) deletion(name string, remove func() error) syscall.Errno {
+func (m *Mount) deletion(ctx context.Context, name string, remove func() error) syscall.Errno {
 	if !m.store.Writable() {
 		return syscall.EROFS
 	}
 	if !m.opts.AllowDelete {
 		const refusal = "rmdir refused: mount with --allow-delete to delete topics and partitions"
+		m.guard.note(ctx)
 		m.log.Warn(refusal, slog.String("name", name))
 		m.refused(name, errors.New(refusal))
 		return syscall.EPERM

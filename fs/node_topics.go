@@ -24,7 +24,7 @@ func (n *topicsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 	if err != nil {
 		return nil, n.m.errno("look up topic", name, err)
 	}
-	return n.enterDir(ctx, &topicNode{dirNode{node{m: n.m}, false}, name, first}, idTopic(first.ID()), out), 0
+	return n.enterDir(ctx, &topicNode{dirNode{node: node{m: n.m}}, name, first}, idTopic(first.ID()), out), 0
 }
 
 // firstPartition returns the first partition of a topic. Its ID identifies the topic.
@@ -69,7 +69,7 @@ func (n *topicsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	if _, err := n.m.store.Topic(ctx, name); err != nil {
 		return n.m.errno("rmdir", name, err)
 	}
-	return n.m.deletion(name, func() error { return n.m.store.DeleteTopic(ctx, name) })
+	return n.m.deletion(ctx, name, func() error { return n.m.store.DeleteTopic(ctx, name) })
 }
 
 // topicNode is the directory of a topic: its configuration, and links to its partitions.
@@ -167,6 +167,11 @@ func (n *topicNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno)
 		}
 	}
 	return listEntries(entries...)
+}
+
+// Rmdir refuses.
+func (n *topicNode) Rmdir(ctx context.Context, name string) syscall.Errno {
+	return n.refuseToRemoveParent(ctx, name) // keys is the only directory
 }
 
 // status returns status.json of the topic.

@@ -39,3 +39,10 @@ func (r *recentEvents[E]) at(event E) time.Time {
 	}
 	return r.before[event]
 }
+
+// isEmpty reports whether no event is remembered.
+func (r *recentEvents[E]) isEmpty() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.now)+len(r.before) == 0
+}

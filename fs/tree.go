@@ -66,7 +66,7 @@ func Tree() []Part {
 		}},
 		{"Status and backups", []File{
 			file("README", "Commands to try."),
-			file("errors", "The newest refusals and warnings, with path, line, cause and remedy. Look here after `Invalid argument`."),
+			file("errors", "The newest refusals and warnings, with path, line, cause and remedy, and what `rm` has deleted. Look here after `Invalid argument`."),
 			file("status.json metrics", "The status of the mount, as JSON and for Prometheus."),
 			file("<p>/status.json", "Offsets, sizes, and the damage that was found."),
 			file("activity.json <p>/newest.json", "What `klogfs top` shows: the figures of all partitions, and the newest records. `ls` hides them."),

@@ -20,6 +20,11 @@ import (
 // RawFiles returns the files of the partition's directory as they should look on disk, sorted by
 // name. For a store or a mirror, one of them is an empty file whose name lets package check tell whether a copy is complete.
 func (p *Partition) RawFiles() ([]raw.File, error) {
+	files, err := p.rawFiles()
+	return files, unlessDirIsGone(err, p.log.Dir)
+}
+
+func (p *Partition) rawFiles() ([]raw.File, error) {
 	p.listedEnd.Store(p.log.EndOffset() + 1) // first, so that the files have all records below it
 	if !p.log.Dir.Marked() {                 // a broker that starts on the copy would outdate a manifest, and not remove it
 		return raw.List(p.log)
@@ -29,10 +34,22 @@ func (p *Partition) RawFiles() ([]raw.File, error) {
 
 // RawFile describes one of the files that RawFiles returns. For any other name the error is
 // fs.ErrNotExist.
-func (p *Partition) RawFile(name string) (raw.File, error) { return raw.Stat(p.log, name) }
+func (p *Partition) RawFile(name string) (raw.File, error) {
+	f, err := raw.Stat(p.log, name)
+	if err != nil {
+		return f, unlessDirIsGone(err, p.log.Dir)
+	}
+	return f, nil
+}
 
 // OpenRaw opens one of the files that RawFiles returns.
-func (p *Partition) OpenRaw(name string) (*raw.Reader, error) { return raw.Open(p.log, name) }
+func (p *Partition) OpenRaw(name string) (*raw.Reader, error) {
+	r, err := raw.Open(p.log, name)
+	if err != nil {
+		return nil, unlessDirIsGone(err, p.log.Dir)
+	}
+	return r, nil
+}
 
 // RootFileNames are the names of the files that the root of a log directory can have.
 var RootFileNames = []string{
@@ -40,11 +57,12 @@ var RootFileNames = []string{
 	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, layout.HighWatermarkFile, layout.MirrorStatusFile, schemaids.File,
 }
 
-// RootFiles returns the names of the files at the root of the store's log directory.
+// RootFiles returns the names of the files at the root of the store's log directory. A file that can't be read is among
+// them, and RootFile returns its error.
 func (s *Store) RootFiles() []string {
 	return slices.DeleteFunc(slices.Clone(RootFileNames), func(name string) bool {
 		_, err := s.RootFile(name)
-		return err != nil
+		return errors.Is(err, fs.ErrNotExist)
 	})
 }
 
@@ -56,7 +74,12 @@ type RootContent struct {
 
 // RootFile reads one of the files that RootFiles returns. If the store has several log
 // directories, it merges their checkpoints.
-func (s *Store) RootFile(name string) (f RootContent, err error) {
+func (s *Store) RootFile(name string) (RootContent, error) {
+	f, err := s.rootFile(name)
+	return f, unlessDirIsGone(err, s.dirs...)
+}
+
+func (s *Store) rootFile(name string) (f RootContent, err error) {
 	switch {
 	case name == layout.MarkerFile && !s.IsMirror():
 		f, err = s.mergedMarker()
@@ -74,7 +97,7 @@ func (s *Store) RootFile(name string) (f RootContent, err error) {
 		return f, err
 	case name == layout.BootstrapFile: // only one log directory of a broker has it
 		for _, d := range s.dirs {
-			if f, err = s.readRootFile(d, name); err == nil {
+			if f, err = s.readRootFile(d, name); !errors.Is(err, fs.ErrNotExist) {
 				break
 			}
 		}

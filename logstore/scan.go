@@ -19,6 +19,9 @@ import (
 // reads the files at its root that were replaced since the last call.
 func (s *Store) list(d *logdir.Dir) ([]disk.Info, error) {
 	entries, err := s.opts.Disk.ListDirs(d.Path)
+	if err == nil {
+		err = d.CheckPresent() // afterwards, so that the entries aren't those of an empty mount point
+	}
 	if err == nil && !d.Own {
 		err = s.readReplaced(d)
 	}

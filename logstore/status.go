@@ -85,6 +85,8 @@ type DirUsage struct {
 	CorruptBatches int
 	// Full is set if the store is writable, and the disk has no room for records.
 	Full bool
+	// Unreadable is the error of CheckLogDirs for this directory.
+	Unreadable error
 }
 
 // Usage describes the content of each log directory. It reads no log, unless the directories
@@ -92,7 +94,7 @@ type DirUsage struct {
 func (s *Store) Usage() []DirUsage {
 	usage := make([]DirUsage, len(s.dirs))
 	for i, d := range s.dirs {
-		usage[i] = DirUsage{Path: d.Path, Full: d.Full()}
+		usage[i] = DirUsage{Path: d.Path, Full: d.Full(), Unreadable: s.checkLogDir(d)}
 	}
 	for _, p := range s.Partitions() {
 		u := &usage[slices.Index(s.dirs, p.log.Dir)]

@@ -102,6 +102,7 @@ func Open(dirs []string, opts Options) (*Store, error) {
 	if s.Writable() {
 		s.removeEvery(config.RetentionCheck, s.retainUnasked)
 		s.every(config.FlushCheckpoint, s.retryMarkers)
+		s.repeat(presenceCheck, s.noticeAbsence)
 		s.startCleaner()
 	}
 	return s, nil

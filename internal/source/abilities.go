@@ -67,6 +67,8 @@ func AbilitiesOf(s Store) *Abilities {
 
 // RawStore shows the files of a store as those of a single log directory.
 type RawStore interface {
+	// CheckLogDirs returns an error while a listing may lack files, because a log directory is gone.
+	CheckLogDirs() error
 	RootFiles() []string
 	RootFile(name string) (logstore.RootContent, error)
 }

@@ -70,8 +70,9 @@ type Dir struct {
 	// failed is the error of the last write if the disk has caused it.
 	failed atomic.Pointer[error]
 
-	reserve reserve
-	full    fullness
+	reserve  reserve
+	full     fullness
+	presence presence
 }
 
 // New returns the log directory at path.

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -171,7 +172,7 @@ func (p *Log) Offline() error {
 	if cause := p.offlineCause.Load(); cause != nil {
 		return *cause
 	}
-	return p.Dir.Failed()
+	return cmp.Or(p.Dir.Failed(), p.Dir.Absent())
 }
 
 // LogDir returns the path of the log directory that contains the partition.
@@ -222,6 +223,9 @@ func (p *Log) checkWritable() error {
 		return fmt.Errorf("%s: %w", p.Name(), ErrReadOnly)
 	case p.Shared.Closed.Load():
 		return layout.ErrClosed
+	}
+	if err := p.Dir.Absent(); err != nil { // its open files would take records, even if they were deleted
+		return fmt.Errorf("%s: %w: %w", p.Name(), ErrOffline, err)
 	}
 	return p.CheckUsable()
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -61,6 +62,9 @@ func (p *Log) Refresh() error {
 	}
 	if errors.Is(err, layout.ErrClosed) {
 		return err
+	}
+	if layout.IsGone(err) {
+		err = cmp.Or(p.Dir.CheckPresent(), err)
 	}
 	if err != nil {
 		if old := p.offlineCause.Swap(&err); old == nil || (*old).Error() != err.Error() {
@@ -201,7 +205,7 @@ func disprovesJump(s *segment.Segment, size int64) bool {
 func (p *Log) refreshList() error {
 	info, err := p.Env.Disk.Stat(p.Env.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the store will notice when it lists the partitions
+		return p.Dir.CheckPresent() // the store will notice a deletion when it lists the partitions
 	}
 	begun := time.Now()
 	if err != nil || !p.source.dir.Stale(info.ModTime, begun) {

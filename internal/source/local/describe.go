@@ -24,6 +24,9 @@ func (s *Store) describe(st *tree.Status) {
 		if dir.Full {
 			st.DiskFull = append(st.DiskFull, dir.Path)
 		}
+		if dir.Unreadable != nil {
+			st.UnreadableLogDirs = append(st.UnreadableLogDirs, tree.UnreadableLogDir{LogDir: location.Show(dir.Path), Error: dir.Unreadable.Error()})
+		}
 	}
 	st.NodeID, st.LogDirs, st.Ignored = s.NodeID(), location.ShowAll(s.LogDirs()), s.Ignored()
 	for i := range st.Ignored {

@@ -30,6 +30,8 @@ type Status struct {
 	Usage
 	// DiskFull lists the log directories whose disks have no room for records.
 	DiskFull []string `json:"diskFull,omitempty"`
+	// UnreadableLogDirs lists the log directories that were unmounted, moved or emptied. raw/ can't be listed meanwhile.
+	UnreadableLogDirs []UnreadableLogDir `json:"unreadableLogDirs,omitempty"`
 	// Recovering is the number of partitions that are still being read after a start,
 	// Recovery the progress.
 	Recovering int                 `json:"recovering"`
@@ -54,6 +56,12 @@ type Status struct {
 	Cluster *Cluster `json:"cluster,omitempty"`
 	// Listen is set if the mount also serves Kafka's clients.
 	Listen *Listening `json:"listen,omitempty"`
+}
+
+// UnreadableLogDir is a log directory that can't be read, with the reason.
+type UnreadableLogDir struct {
+	LogDir string `json:"logDir"`
+	Error  string `json:"error"`
 }
 
 // CleanupWaits describes the topics whose retention and compaction wait.

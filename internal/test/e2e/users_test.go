@@ -127,3 +127,28 @@ func TestUserErrors(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+// TestRemovalsOfAnotherUser checks that rm -r of a topic deletes nothing if a member of the mount's group runs it.
+func TestRemovalsOfAnotherUser(t *testing.T) {
+	fixture.Long(t)
+	t.Parallel()
+	require(t, "/dev/fuse", "root", "bash", "setpriv")
+	dir := t.TempDir()
+	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir
+		t.Fatal(err)
+	}
+	mustRun(t, dir, "klogfs mount --daemon --log-file log --allow-other --gid nogroup --umask 007 data mnt")
+	t.Cleanup(func() { mustRun(t, dir, "klogfs umount mnt") })
+	mustRun(t, dir, `set -ex
+member() { setpriv --reuid nobody --regid nogroup --clear-groups "$@"; }
+mkdir mnt/topics/users
+echo cleanup.policy=compact >> mnt/topics/users/config
+echo 1 > mnt/topics/users/keys/anna
+echo 1 > mnt/groups/billing/users-0/offset
+for walk in mnt/topics/users "mnt/users-0 mnt/groups" mnt; do
+	! member rm -rf $walk || exit 1
+done
+[ "$(cat mnt/topics/users/keys/anna mnt/groups/billing/users-0/offset | xargs)" = "1 1" ]
+member rm mnt/topics/users/keys/anna mnt/groups/billing/users-0/offset
+[ "$(stat -c %a mnt/raw mnt/raw/users-0 | xargs)" = "750 750" ]`)
+}
