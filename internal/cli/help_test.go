@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -30,33 +31,32 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestHelpIsShort: a help text has at most two screens and three examples. In a pipe it has 100 columns, and one line for each flag.
+// TestHelpIsShort: a help text has three examples, one paragraph, and the text of each flag. Its length is counted for the summary
+// of make test. The counts have no limits, because writers would meet them by squeezing sentences.
 func TestHelpIsShort(t *testing.T) {
-	const mostLines = 82
-	const mostColumns = 100
-	const mostWords = 60
 	needsNoThree := []string{"man", "version", "help", "completion"}
+	var lines, columns, words maximum
+	wrappedFlags := 0
 	check := func(path []string, command *cli.Command) {
 		text, _ := runWords(append(slices.Clone(path), "--help")...)
-		if n := strings.Count(text, "\n"); n > mostLines {
-			t.Errorf("%s: the help has %d lines", path, n)
-		}
 		for _, row := range flagRows(command) {
-			if !strings.Contains(text, row.Text) {
-				t.Errorf("%s: the text of %s needs a second line", path, row.Term)
-			}
-		}
-		for line := range strings.Lines(text) {
-			if utf8.RuneCountInString(line)-1 > mostColumns {
-				t.Errorf("%s: this line is too long: %s", path, line)
+			if !strings.Contains(oneLine(text), oneLine(row.Text)) {
+				t.Errorf("%s: the help lacks the text of %s", path, row.Term)
+			} else if !strings.Contains(text, row.Text) {
+				wrappedFlags++
 			}
 		}
 		examples, about := splitDescription(command.Description)
 		if n := len(slices.Collect(strings.Lines(examples))); n != 3 && !slices.Contains(needsNoThree, command.Name) {
 			t.Errorf("%s: the help has %d examples", path, n)
 		}
-		if n := len(strings.Fields(about)); n > mostWords || strings.Contains(about, "\n\n") {
-			t.Errorf("%s: the description has %d words, and must be one short paragraph: move details to the manual", path, n)
+		if strings.Contains(about, "\n\n") {
+			t.Errorf("%s: the description must be one paragraph: move details to the manual", path)
+		}
+		lines.add(path, strings.Count(text, "\n"))
+		words.add(path, len(strings.Fields(about)))
+		for line := range strings.Lines(text) {
+			columns.add(path, utf8.RuneCountInString(line)-1)
 		}
 	}
 	eachCommand(check)
@@ -67,4 +67,22 @@ func TestHelpIsShort(t *testing.T) {
 			check([]string{command.Name}, command)
 		}
 	}
+	t.Attr("help", fmt.Sprintf("up to %d lines (%s) and %d columns (%s)", lines.count, lines.command, columns.count, columns.command))
+	t.Attr("help", fmt.Sprintf("up to %d words in a description (%s)", words.count, words.command))
+	t.Attr("help", fmt.Sprintf("%d flags need a second line", wrappedFlags))
 }
+
+// maximum is the highest count so far, and the command that has it.
+type maximum struct {
+	count   int
+	command string
+}
+
+func (m *maximum) add(path []string, count int) {
+	if count > m.count {
+		m.count = count
+		m.command = strings.Join(append([]string{"klogfs"}, path...), " ")
+	}
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

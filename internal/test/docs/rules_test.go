@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -75,9 +76,9 @@ func TestNoDates(t *testing.T) {
 	}
 }
 
-// TestLength checks that the manual stays short enough to be read. It consists of the pages and all of --help.
+// TestLength checks that each command has a help text, and counts the words of the manual for the summary of make test. The count
+// has no limit, because writers would meet it by squeezing sentences.
 func TestLength(t *testing.T) {
-	const mostWords = 41_000
 	inPages := 0
 	for name, content := range readFiles(t, ".md") {
 		if isManual(name) || path.Dir(name) == "." {
@@ -85,10 +86,7 @@ func TestLength(t *testing.T) {
 		}
 	}
 	inHelp := wordsOfHelp(t, nil, klogfs.App().Commands)
-	t.Logf("the pages have %d words, and --help has %d", inPages, inHelp)
-	if words := inPages + inHelp; words > mostWords {
-		t.Errorf("the manual has %d words: cut it to %d", words, mostWords)
-	}
+	t.Attr("manual", fmt.Sprintf("%d words: %d in the pages, and %d in --help", inPages+inHelp, inPages, inHelp))
 }
 
 // wordsOfHelp counts the words in the help of a command, and of all commands below it.

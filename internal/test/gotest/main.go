@@ -1,5 +1,5 @@
 // Command gotest runs go test with the same arguments and prints its output. At the end, it
-// lists the CPU time of the packages and of the slowest tests, and why tests were skipped.
+// lists the CPU time of the packages and of the slowest tests, why tests were skipped, and the attributes of tests.
 //
 // The tests get a directory of their own below $TMPDIR, which is removed at the end.
 package main

@@ -16,7 +16,7 @@ var module = map[string]string{
 	"go.mod": "module m\n\ngo 1.26\n",
 	"ok/m_test.go": `package m
 import "testing"
-func TestPass(t *testing.T) { t.Log("quiet") }
+func TestPass(t *testing.T) { t.Log("quiet"); t.Attr("manual", "7 words") }
 func TestSkip(t *testing.T) {
 	t.Run("jq", func(t *testing.T) { t.Skip("missing jq: not installed") })
 	t.Run("both", func(t *testing.T) { t.Skip("missing jq, rsync: not installed") })
@@ -99,6 +99,7 @@ Tests skipped because something is missing: 3
      1 need rsync: not installed
 "make deps" installs the programs.
 
+manual: 7 words
 Longer tests that "make test-all" runs \(see docs/internals/testing.md\): 1
 1 passed, 0 failed, 5 skipped
 `},

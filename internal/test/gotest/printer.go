@@ -17,6 +17,8 @@ func (n name) String() string { return strings.TrimSpace(n.Package + " " + n.Tes
 type event struct {
 	name
 	Action, Output string
+	// Key and Value are the arguments of testing.T.Attr.
+	Key, Value string
 }
 
 // printer reads the output of go test -json and prints the output of go test without -v: a

@@ -19,6 +19,8 @@ type summary struct {
 	missing map[string]int
 	// left counts the tests that belong to another tier, by its command.
 	left map[string]int
+	// counts has what tests have reported with testing.T.Attr. Unlike their logs, it is printed although they pass.
+	counts []string
 }
 
 func newSummary() summary {
@@ -36,6 +38,8 @@ func (s *summary) add(e event, output []string) {
 	switch e.Action {
 	case "pass", "fail", "skip":
 		s.results[e.Action]++
+	case "attr":
+		s.counts = append(s.counts, e.Key+": "+e.Value)
 	}
 	if e.Action == "skip" {
 		s.addSkipped(strings.Join(output, ""))
@@ -62,6 +66,9 @@ func (s *summary) print(out io.Writer) {
 		fmt.Fprintln(out, "\"make deps\" installs the programs.")
 	}
 	fmt.Fprintln(out)
+	for _, count := range s.counts {
+		fmt.Fprintln(out, count)
+	}
 	for _, tier := range slices.Sorted(maps.Keys(s.left)) {
 		fmt.Fprintf(out, "Longer tests that %q runs (see docs/internals/testing.md): %d\n", tier, s.left[tier])
 	}
