@@ -67,8 +67,10 @@ test-all:
 
 # Most tests of logstore write to a lasting store, which this tag refuses. make test-all tests the commands, in TestPortable.
 test-portable:
-	@$(GOTEST) -tags portable $(filter-out ./logstore/,$(PORTABLE))
-	@$(GOTEST) -tags portable -run 'TestCase|TestPortable' ./logstore
+	@code=0; \
+	$(GOTEST) -tags portable $(filter-out ./logstore/,$(PORTABLE)) || code=1; \
+	$(GOTEST) -tags portable -run 'TestCase|TestPortable' ./logstore || code=1; \
+	exit $$code
 
 # Some tests run only here, so a missing tool is a failure. A step that fails doesn't stop the others, because they take long.
 soak: export KLOGFS_REQUIRE ?= all
@@ -107,9 +109,11 @@ fmt-check:
 	$(LINT) fmt --diff
 
 lint:
-	$(LINT) run
-	$(LINT) run --build-tags portable $(PORTABLE)
-	internal/tools/lint-scripts.sh
+	code=0; \
+	$(LINT) run || code=1; \
+	$(LINT) run --build-tags portable $(PORTABLE) || code=1; \
+	internal/tools/lint-scripts.sh || code=1; \
+	exit $$code
 
 vet:
 	$(GO) vet $(PACKAGES)
