@@ -16,6 +16,9 @@ PACKAGES ?= ./internal/test/interop ./internal/test/e2e ./internal/test/referee 
 # The packages that have other files with the tag portable, which selects on Linux what macOS runs.
 PORTABLE  = $(sort $(dir $(shell grep -rl --include='*.go' '^//go:build.*portable' .)))
 FUZZTIME ?= 20000x
+# soak.sh sets PROGRESS to the directory with the lists of what has passed. Without it, all tests run.
+PROGRESS :=
+resume    = $(if $(PROGRESS),-progress="$(CURDIR)/$(PROGRESS)/$1")
 ROUNDS   ?= 5
 PREFIX   ?= /usr/local
 # Tests, linters and releases are compiled alike, so they share Go's build cache.
@@ -72,33 +75,36 @@ test-portable:
 	$(GOTEST) -tags portable -run 'TestCase|TestPortable' ./logstore || code=1; \
 	exit $$code
 
-# Some tests run only here, so a missing tool is a failure. A step that fails doesn't stop the others, because they take long.
+# Some tests run only here, so a missing tool is a failure. The same command resumes a soak.
 soak: export KLOGFS_REQUIRE ?= all
-soak: export KLOGFS_SEED := $(or $(KLOGFS_SEED),$(shell date +%s))
 soak:
-	@echo "To repeat this input: make soak KLOGFS_SEED=$$KLOGFS_SEED"
-	@$(MAKE) --no-print-directory --keep-going --jobs=1 soak-tests race fuzz
+	@GO='$(GO)' FUZZTIME='$(FUZZTIME)' internal/tools/soak.sh
 
-# The containers of internal/dist have a copy of each mount, so they don't run beside other tests.
+# The referee's brokers and clients take all cores, and the containers of internal/dist have a copy of each mount. So these two don't
+# run beside other tests. The timeout is for a whole package, and must suffice on a slow machine.
 soak-tests:
-	@set -eu; code=0; pkgs=$$($(GO) list $(PACKAGES)); \
-	for some in "$$(echo "$$pkgs" | grep -vx klogfs/internal/dist)" "$$(echo "$$pkgs" | grep -x klogfs/internal/dist)"; do \
-		[ -z "$$some" ] || KLOGFS_SOAK=1 $(GOTEST) -p $$(($$(nproc) + 1)) -timeout 3h $$some || code=1; \
+	@set -eu; trap 'exit 130' INT; code=0; pkgs=$$($(GO) list $(PACKAGES)); \
+	referee=klogfs/internal/test/referee; dist=klogfs/internal/dist; \
+	for some in "$$(echo "$$pkgs" | grep -vx -e $$referee -e $$dist)" $$(echo "$$pkgs" | grep -x -e $$referee -e $$dist); do \
+		[ -z "$$some" ] || KLOGFS_SOAK=1 $(GOTEST) $(call resume,tests) -p $$(($$(nproc) + 1)) -timeout 12h $$some || code=1; \
 	done; exit $$code
 
 # By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false
 # runs the long tests, too.
 race: export TMPDIR ?= $(shell internal/tools/tmpdir.sh)
 race:
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 2h $(RACEFLAGS) $(PACKAGES)
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) $(call resume,race) -race -short -timeout 2h $(RACEFLAGS) $(PACKAGES)
 
 # Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number of inputs: with a duration, go test
-# may report a failure if the time ends while it minimizes an input.
+# may report a failure if the time ends while it minimizes an input. After Ctrl-C, it reports a success, so the trap must end the loop.
+fuzz: PASSED = $(if $(PROGRESS),$(PROGRESS)/fuzz,/dev/null)
 fuzz:
-	@set -eu; code=0; pkgs=$$($(GO) list $(PACKAGES)); for pkg in $$pkgs; do \
+	@set -eu; trap 'exit 130' INT; code=0; pkgs=$$($(GO) list $(PACKAGES)); for pkg in $$pkgs; do \
 		for target in $$(grep -shoP '^func \KFuzz\w*' .$${pkg#klogfs}/*_test.go); do \
+			if grep -qxF "$$pkg $$target" $(PASSED); then continue; fi; \
 			echo "fuzz $$pkg $$target"; \
-			GOGC=400 $(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$pkg || code=1; \
+			GOGC=400 $(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$pkg && \
+				echo "$$pkg $$target" >> $(PASSED) || code=1; \
 		done; \
 	done; exit $$code
 
@@ -164,7 +170,8 @@ bench:
 demo: build
 	@PATH="$(CURDIR)/bin:$$PATH" examples/quickstart.sh --stay
 
-# Also removes the test programs that toolexec.sh keeps, and the stores that failed tests have saved. Downloads stay.
+# Also removes the progress of make soak, the test programs that toolexec.sh keeps, and the stores that failed tests have saved.
+# Downloads stay.
 clean: KEPT = $${XDG_CACHE_HOME:-$$HOME/.cache}/klogfs-test
 clean:
-	rm -rf bin dist "$(KEPT)/linked" "$(KEPT)/failed"
+	rm -rf bin dist .soak "$(KEPT)/linked" "$(KEPT)/failed"

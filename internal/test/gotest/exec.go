@@ -25,6 +25,10 @@ var (
 // execTests runs the test program of a package, and returns its exit code. It prints the CPU time of the program and of all
 // processes that it has started.
 func execTests(args []string) (int, error) {
+	args, err := skipPassed(args)
+	if err != nil {
+		return 1, err
+	}
 	// A daemon leaves its parent. As a child of this process, it still counts.
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return 1, fmt.Errorf("adopt daemons: %w", err)

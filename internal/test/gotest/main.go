@@ -2,6 +2,8 @@
 // lists the CPU time of the packages and of the slowest tests, why tests were skipped, and the attributes of tests.
 //
 // The tests get a directory of their own below $TMPDIR, which is removed at the end.
+//
+// With -progress=FILE, it saves the tests that pass in that file, and leaves out those that are already there.
 package main
 
 import (
@@ -39,14 +41,19 @@ func run(out io.Writer, args []string) (int, error) {
 	if err != nil {
 		return 1, err
 	}
+	progressFile, args := cutProgressFlag(args)
+	progress, err := readProgress(progressFile)
+	if err != nil {
+		return 1, err
+	}
 	temp, err := makeTempDir()
 	if err != nil {
 		return 1, err
 	}
-	wrapper := fmt.Sprintf(`"%s" %s`, self, execFlag)
+	wrapper := fmt.Sprintf(`"%s" %s "%s"`, self, execFlag, progressFlag+progressFile)
 	cmd := exec.Command("go", append([]string{"test", "-json", "-exec", wrapper}, args...)...)
 	cmd.Env = append(os.Environ(), "TMPDIR="+temp)
-	p := newPrinter(out)
+	p := newPrinter(out, progress)
 	cmd.Stdout, cmd.Stderr = p, os.Stderr
 	stopSampling := p.cpu.sampleRegularly()
 	err = runThroughSignals(cmd)
@@ -54,7 +61,11 @@ func run(out io.Writer, args []string) (int, error) {
 	p.cpu.print(out, slowest)
 	p.summary.print(out)
 	if removeErr := removeTempDir(temp); removeErr != nil {
-		return 1, errors.Join(err, removeErr)
+		progress.noteLeftovers()
+		return 1, errors.Join(err, removeErr, progress.err)
+	}
+	if progress.err != nil {
+		return 1, errors.Join(err, progress.err)
 	}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.Exited() {
 		return exit.ExitCode(), nil

@@ -28,13 +28,14 @@ type printer struct {
 	// line is the beginning of a line whose rest has not been written yet.
 	line []byte
 	// running has the output of packages and tests that are still running.
-	running map[name][]string
-	summary summary
-	cpu     *cpuTimes
+	running  map[name][]string
+	summary  summary
+	cpu      *cpuTimes
+	progress *progress
 }
 
-func newPrinter(out io.Writer) *printer {
-	return &printer{out: out, running: map[name][]string{}, summary: newSummary(), cpu: newCPUTimes()}
+func newPrinter(out io.Writer, progress *progress) *printer {
+	return &printer{out: out, running: map[name][]string{}, summary: newSummary(), cpu: newCPUTimes(), progress: progress}
 }
 
 // Write processes output of go test -json.
@@ -56,6 +57,7 @@ func (p *printer) Write(b []byte) (int, error) {
 
 func (p *printer) handle(e event) {
 	e.Output = p.cpu.add(e)
+	p.progress.add(e, p.running[e.name])
 	if e.Test != "" {
 		p.summary.add(e, p.running[e.name])
 	}
