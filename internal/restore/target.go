@@ -24,6 +24,12 @@ import (
 // stagingDir is where a restore writes within a target. A broker refuses to start while it exists.
 const stagingDir = "unfinished-restore"
 
+// Tests wrap these to learn what a power failure would leave of a target.
+var (
+	syncFileSystem = system.SyncFileSystem
+	syncDir        = disk.OS{}.SyncDir
+)
+
 // target is a log directory that is written.
 type target struct {
 	Node
@@ -256,7 +262,7 @@ func (t *target) sync() error {
 	if err != nil {
 		return err
 	}
-	if err = system.SyncFileSystem(dir); err != nil {
+	if err = syncFileSystem(dir); err != nil {
 		err = fmt.Errorf("sync %s: %w", t.Dir, err)
 	}
 	return errors.Join(err, dir.Close())
@@ -281,7 +287,7 @@ func (t *target) commit() error {
 	if err != nil {
 		return err
 	}
-	return disk.OS{}.SyncDir(t.Dir)
+	return syncDir(t.Dir)
 }
 
 // close releases the target. Unless the restore has succeeded, it removes what was written.
