@@ -54,25 +54,32 @@ type Journal struct {
 	// narrowed is the command of this run if that leaves topics out.
 	narrowed string
 	stateDir string
-	lock     io.Closer
+	// disk makes the changes that must survive a power failure.
+	disk disk.FS
+	lock io.Closer
 	// mu guards state, rows and buffered while saveDuring runs. saving is held while the files are written.
 	mu, saving sync.Mutex
-	rows       *os.File
+	rows       disk.File
 	buffered   []byte
 }
 
 // OpenJournal returns the journal of a command that hasn't finished, or a new one. Unless readOnly is set, it creates stateDir,
 // and keeps other processes from running the command until Close.
-func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal, err error) {
+func OpenJournal(stateDir, clusterID, command string, readOnly bool) (*Journal, error) {
+	return openJournal(disk.OS{}, stateDir, clusterID, command, readOnly)
+}
+
+func openJournal(d disk.FS, stateDir, clusterID, command string, readOnly bool) (_ *Journal, err error) {
 	key := journalKey(clusterID, command)
 	j := &Journal{
 		state:    state{ClusterID: clusterID, Command: command, Topics: map[string]*topicState{}},
 		Dir:      filepath.Join(stateDir, time.Now().UTC().Format("20060102T150405.000Z")+"-"+key),
 		stateDir: stateDir,
+		disk:     d,
 	}
 	if !readOnly {
-		if err = os.MkdirAll(stateDir, 0o700); err == nil {
-			j.lock, err = disk.OS{}.Lock(filepath.Join(stateDir, "."+key+".lock"))
+		if err = makeStateDir(d, stateDir); err == nil {
+			j.lock, err = d.Lock(filepath.Join(stateDir, "."+key+".lock"))
 		}
 		if errors.Is(err, logstore.ErrLocked) {
 			return nil, errors.New("another process runs this restore: wait for it, or stop it")
@@ -91,6 +98,25 @@ func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal
 		j.Finished = lastFinished(stateDir, key)
 	}
 	return j, nil
+}
+
+// makeStateDir durably creates a directory and its missing parents. Only their owner can read them.
+func makeStateDir(d disk.FS, dir string) error {
+	dir = filepath.Clean(dir)
+	parent := filepath.Dir(dir)
+	if _, err := d.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := makeStateDir(d, parent); err != nil {
+		return err
+	}
+	if err := d.Mkdir(dir); err != nil {
+		return err
+	}
+	if err := d.Restrict(dir); err != nil {
+		return err
+	}
+	return d.SyncDir(parent)
 }
 
 func journalKey(clusterID, command string) string {
@@ -162,16 +188,22 @@ func (j *Journal) Extents(topic string) (extents []*logcopy.Extent) {
 
 // begin creates the files, or removes the rows that are ahead of the marks.
 func (j *Journal) begin() (err error) {
-	if err := (disk.OS{}).Mkdir(j.Dir); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := j.disk.Mkdir(j.Dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if j.rows, err = os.OpenFile(filepath.Join(j.Dir, rowsFile), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o666); err != nil {
+	if j.rows, err = j.disk.Create(filepath.Join(j.Dir, rowsFile)); err != nil {
 		return err
 	}
 	if err := j.checkRows(); err != nil {
 		return err
 	}
-	return cmp.Or(j.rows.Truncate(j.RowBytes), j.save(), disk.OS{}.SyncDir(filepath.Dir(j.Dir)))
+	if err := j.rows.Truncate(j.RowBytes); err != nil {
+		return err
+	}
+	if err := j.save(); err != nil {
+		return err
+	}
+	return j.disk.SyncDir(filepath.Dir(j.Dir))
 }
 
 // update calls a function that changes the state, and saves it.
@@ -201,7 +233,7 @@ func (j *Journal) advance(p *partition, m mark, rows []row) error {
 
 // flush writes the buffered rows. The caller must hold mu.
 func (j *Journal) flush() error {
-	n, err := j.rows.Write(j.buffered)
+	n, err := j.rows.WriteAt(j.buffered, j.RowBytes-int64(len(j.buffered)))
 	j.buffered = slices.Delete(j.buffered, 0, n)
 	return err
 }
@@ -227,7 +259,7 @@ func (j *Journal) save() error {
 	if err = cmp.Or(err, j.rows.Sync()); err != nil {
 		return err
 	}
-	return layout.ReplaceFile(disk.OS{}, filepath.Join(j.Dir, journalFile), file)
+	return layout.ReplaceFile(j.disk, filepath.Join(j.Dir, journalFile), file)
 }
 
 // saveDuring calls a function, and saves the state each second, and after an error.
@@ -259,13 +291,13 @@ func (j *Journal) Finish() error {
 	if err := j.save(); err != nil {
 		return err
 	}
-	if err := os.Rename(filepath.Join(j.Dir, journalFile), filepath.Join(j.Dir, finishedFile)); err != nil {
+	if err := j.disk.Rename(filepath.Join(j.Dir, journalFile), filepath.Join(j.Dir, finishedFile)); err != nil {
 		return err
 	}
 	rows := j.rows
 	j.rows = nil
 	j.Finished = j.Dir
-	return cmp.Or(rows.Close(), disk.OS{}.SyncDir(j.Dir))
+	return cmp.Or(rows.Close(), j.disk.SyncDir(j.Dir))
 }
 
 // discardIfUnused removes the journal unless a topic may have got records. Otherwise the same command would much later restore

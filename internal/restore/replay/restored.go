@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -59,7 +60,7 @@ func (j *Journal) finishedDirs() (dirs []string) {
 
 // openFinished opens the rows of a restore that has finished, for reading.
 func openFinished(dir string, s *state) (*Journal, error) {
-	rows, err := os.Open(filepath.Join(dir, rowsFile))
+	rows, err := disk.OS{}.Open(filepath.Join(dir, rowsFile))
 	if err != nil {
 		return nil, err
 	}

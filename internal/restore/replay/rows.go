@@ -2,9 +2,11 @@ package replay
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"path/filepath"
 )
 
 // row says which new offsets some records have whose old offsets follow each other.
@@ -70,7 +72,7 @@ func (s *state) sumBefore(block int64) uint32 {
 func (j *Journal) readBlock(block int64, buf []byte) ([]byte, error) {
 	buf = buf[:min(blockSize, j.RowBytes-block*blockSize)]
 	n, err := j.rows.ReadAt(buf, block*blockSize)
-	if err != nil && err != io.EOF {
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
 	if crc32.Update(j.sumBefore(block), crc32.IEEETable, buf[:n]) != j.sumBefore(block+1) {
@@ -80,7 +82,7 @@ func (j *Journal) readBlock(block int64, buf []byte) ([]byte, error) {
 }
 
 func (j *Journal) damagedRows() error {
-	return fmt.Errorf("%s is damaged: %s", j.rows.Name(), giveUp)
+	return fmt.Errorf("%s is damaged: %s", filepath.Join(j.Dir, rowsFile), giveUp)
 }
 
 // checkRows verifies the rows of this round. A journal of version 1 gets its BlockSums.
@@ -88,7 +90,7 @@ func (j *Journal) checkRows() error {
 	buf := make([]byte, blockSize)
 	for block := int64(len(j.BlockSums)); block < j.RowBytes/blockSize; block++ {
 		n, err := j.rows.ReadAt(buf, block*blockSize)
-		if err != nil && err != io.EOF {
+		if err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
 		j.BlockSums = append(j.BlockSums, crc32.Update(j.sumBefore(block), crc32.IEEETable, buf[:n]))
