@@ -113,7 +113,7 @@ func makeStateDir(d disk.FS, dir string) error {
 	if err := d.Mkdir(dir); err != nil {
 		return err
 	}
-	if err := d.Restrict(dir); err != nil {
+	if err := d.Restrict(dir); err != nil && !errors.Is(err, fs.ErrPermission) { // some file systems have no modes
 		return err
 	}
 	return d.SyncDir(parent)
