@@ -70,35 +70,45 @@ func (p *Partition) listUncommitted(ctx context.Context, at int64) (offset, time
 
 // These stand for the largest timestamp of a log.
 const (
-	// untold is the answer of a leader before Kafka 3.0, and of one whose newest record isn't replicated yet.
+	// untold is the answer of a leader before Kafka 3.0, of one whose newest record isn't replicated yet, and for an empty log.
 	untold = -1
-	// noRecords is that of an empty log.
+	// noRecords is that of a log without records.
 	noRecords = math.MinInt64
 )
 
 // largestTimestamp returns a timestamp that no record of the log exceeds. If the leader doesn't tell it, that of the newest batch
 // stands in for it.
 func (p *Partition) largestTimestamp(ctx context.Context) (largest int64, err error) {
-	largest, ok := p.surveyedTimestamp(ctx)
-	if !ok {
+	largest, isSurveyed := p.surveyedTimestamp(ctx)
+	if !isSurveyed {
 		_, largest, err = p.listUncommitted(ctx, cluster.MaxTimestamp)
 	}
-	if errors.Is(err, source.ErrUnsupported) || err == nil && largest == untold {
-		return p.newestBatchTimestamp(ctx)
+	if errors.Is(err, source.ErrUnsupported) {
+		largest, err = untold, nil
 	}
-	return largest, err
+	if err != nil || largest != untold {
+		return largest, err
+	}
+	if !isSurveyed {
+		if _, _, err := p.Bounds(ctx); err != nil {
+			return 0, err
+		}
+	}
+	return p.newestBatchTimestamp(ctx)
 }
 
-func (p *Partition) newestBatchTimestamp(ctx context.Context) (int64, error) {
-	timestamp := int64(noRecords)
-	offset, found, err := p.newest(ctx, 1)
-	if err != nil || !found {
-		return timestamp, err
+// newestBatchTimestamp goes back from the known end in growing steps, because offsets may have no record.
+func (p *Partition) newestBatchTimestamp(ctx context.Context) (timestamp int64, err error) {
+	log := p.state()
+	timestamp = noRecords
+	for end, span := log.end, int64(1); end > log.start && timestamp == noRecords && err == nil; span *= 2 {
+		from := max(end-span, log.start)
+		err = p.scan(ctx, from, end, func(h *batch.Header, _ *batch.Record) bool {
+			timestamp = max(timestamp, h.MaxTimestamp)
+			return true
+		})
+		end = from
 	}
-	err = p.scan(ctx, offset, logstore.Everything().To, func(h *batch.Header, _ *batch.Record) bool {
-		timestamp = h.MaxTimestamp
-		return false
-	})
 	return timestamp, err
 }
 
@@ -108,10 +118,12 @@ type largestBelow struct {
 	asked          time.Time
 }
 
-// hasLargest reports whether largest covers the whole log, as far as is known. The log may have grown unseen, but not for long.
+// largestAge is how long a log may have grown unseen since its largest timestamp was surveyed.
+const largestAge = time.Second
+
+// hasLargest reports whether largest covers the whole log, as far as is known.
 func (l *logState) hasLargest() bool {
-	const longest = time.Second
-	isRecent := time.Since(l.largest.asked) < longest || time.Since(l.asked) < longest
+	isRecent := time.Since(l.largest.asked) < largestAge || time.Since(l.asked) < largestAge
 	return !l.largest.asked.IsZero() && l.largest.end >= l.end && isRecent
 }
 
@@ -125,10 +137,12 @@ func (p *Partition) surveyedTimestamp(ctx context.Context) (largest int64, ok bo
 	defer t.timing.Release(1)
 	isWide := t.timed != nil && t.timed != p
 	t.timed = p
-	if isWide && !new(p.state()).hasLargest() {
-		askLeaders(ctx, p.withSameLeader(), p.s.ReadsCommitted(), p.s.surveyTimestamps)
-	}
 	log := p.state()
+	isBusy := time.Since(log.largest.asked) < largestAge // another survey would soon be outdated, too
+	if isWide && !isBusy && !log.hasLargest() {
+		askLeaders(ctx, p.withSameLeader(), p.s.ReadsCommitted(), p.s.surveyTimestamps)
+		log = p.state()
+	}
 	return log.largest.timestamp, log.hasLargest()
 }
 
@@ -155,9 +169,6 @@ func (s *Store) surveyTimestamps(ctx context.Context, l *leaderLogs) {
 			continue
 		}
 		largest := largestBelow{timestamp: answers[i].Timestamp, end: before[i].end, asked: asked}
-		if before[i].start >= before[i].end {
-			largest.timestamp = noRecords
-		}
 		p.update(l.replicas[i], func(log *logState) {
 			if log.truncation == before[i].truncation {
 				log.largest = largest

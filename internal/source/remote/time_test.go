@@ -144,7 +144,7 @@ func TestSearchDownloadsNoLog(t *testing.T) {
 	}{
 		"no new record":  {func(*searchedCluster) {}, -1, 0},
 		"an empty log":   {func(c *searchedCluster) { c.start = c.end() }, -1, 0},
-		"before Kafka 3": {func(c *searchedCluster) { c.isOld = true }, -1, 2},
+		"before Kafka 3": {func(c *searchedCluster) { c.isOld = true }, -1, 1},
 		"a record just now": {func(c *searchedCluster) {
 			c.afterSearch = func() { c.add(batch.BuilderOptions{}, 2000, "new") }
 		}, 1000, 0},
@@ -189,25 +189,37 @@ func TestSearchFailsWithoutLargestTimestamp(t *testing.T) {
 	})
 }
 
-// TestSearchOfWideTopic: confirming that no partition has a new record takes a few requests in all.
+// TestSearchOfWideTopic: confirming that no partition has a new record takes a few requests in all. Before Kafka 3.0, it also
+// takes a fetch for each.
 func TestSearchOfWideTopic(t *testing.T) {
-	const partitions, few = 64, 8
-	for _, atOnce := range []int{1, 16} {
-		fixture.Synctest(t, func(t *testing.T) {
-			c := newSearchedCluster(partitions)
-			parts := c.open(t, logstore.ReadUncommitted)
-			var g errgroup.Group
-			g.SetLimit(atOnce)
-			for _, p := range parts {
-				g.Go(func() error {
-					checkSearch(t, p, 1500, -1)
-					return nil
-				})
-			}
-			_ = g.Wait() // checkSearch has reported the errors
-			if got := c.requests.Load(); got > partitions+few {
-				t.Errorf("%d at once: %d requests for %d partitions", atOnce, got, partitions)
-			}
+	const partitions, few = 64, 12
+	for name, shape := range map[string]struct {
+		atOnce  int
+		isOld   bool
+		fetches int64
+	}{
+		"one by one":     {atOnce: 1},
+		"together":       {atOnce: 16},
+		"before Kafka 3": {atOnce: 16, isOld: true, fetches: partitions},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.Synctest(t, func(t *testing.T) {
+				c := newSearchedCluster(partitions)
+				c.isOld = shape.isOld
+				parts := c.open(t, logstore.ReadUncommitted)
+				var g errgroup.Group
+				g.SetLimit(shape.atOnce)
+				for _, p := range parts {
+					g.Go(func() error {
+						checkSearch(t, p, 1500, -1)
+						return nil
+					})
+				}
+				_ = g.Wait() // checkSearch has reported the errors
+				if requests, fetches := c.requests.Load(), parts[0].s.fetches.Load(); requests > partitions+few || fetches != shape.fetches {
+					t.Errorf("%d requests and %d fetches for %d partitions", requests, fetches, partitions)
+				}
+			})
 		})
 	}
 }
