@@ -8,6 +8,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -49,13 +50,14 @@ func (s *Store) afterFirstRecord(log *partition.Log) {
 	}
 }
 
-// changesCleanup reports whether the user has given another retention or policy. A key that was only left out doesn't count.
-func changesCleanup(named, old, next map[string]string) bool {
+// changesCleanup reports whether the user has given another retention or policy. A key that was only left out doesn't count,
+// nor does the value that applied anyway.
+func (s *Store) changesCleanup(named, old, next map[string]string) bool {
+	before := config.Effective(s.serverConfig(), old)
+	after := config.Effective(s.serverConfig(), next)
 	return slices.ContainsFunc([]string{topicPolicyKey, "retention.ms", "retention.bytes"}, func(key string) bool {
 		_, isNamed := named[key]
-		before, wasSet := old[key]
-		after, isSet := next[key]
-		return isNamed && (before != after || wasSet != isSet)
+		return isNamed && before[key].Value != after[key].Value
 	})
 }
 

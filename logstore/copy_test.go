@@ -104,6 +104,7 @@ func TestSettingsEndWait(t *testing.T) {
 		"a removed policy":      {change: settings{"cleanup.policy": ""}, ends: true},
 		"a replaced retention":  {change: settings{"cleanup.policy": "compact", "retention.ms": "1"}, replaces: true, ends: true},
 		"the same policy":       {change: settings{"cleanup.policy": "compact"}},
+		"the defaults":          {change: settings{"retention.ms": "604800000", "retention.bytes": "-1"}},
 		"another key":           {change: settings{"flush.ms": "1"}},
 		"a policy that is left": {change: settings{"flush.ms": "1"}, replaces: true},
 	} {

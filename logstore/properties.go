@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/kafka/properties"
 	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
 
@@ -71,9 +72,8 @@ func (s *Store) passPolicyToTopics() {
 		if _, hasOwn := record.Config[topicPolicyKey]; hasOwn {
 			continue
 		}
-		settings := map[string]string{topicPolicyKey: policy}
-		maps.Copy(settings, record.Config)
-		record.Config = settings
+		record.Config = withPolicy(record.Config, policy)
+		record.RememberedPolicy = true
 		s.catalog.setRecord(name, record)
 		s.keptCompacted = append(s.keptCompacted, name)
 	}
@@ -82,6 +82,23 @@ func (s *Store) passPolicyToTopics() {
 		found[d] = remembered.Without(saved, config.Server{serverPolicyKey: policy})
 	}
 	s.properties.Store(newProperties(p.given, found))
+}
+
+// keepRememberedPolicy keeps the policy of passPolicyToTopics in a topic's new settings, until the user names that key. Programs
+// that replace all settings have never had to give it.
+func keepRememberedPolicy(record *layout.Topic, named, old map[string]string) {
+	if _, isNamed := named[topicPolicyKey]; isNamed {
+		record.RememberedPolicy = false
+	}
+	if record.RememberedPolicy {
+		record.Config = withPolicy(record.Config, old[topicPolicyKey])
+	}
+}
+
+func withPolicy(settings map[string]string, policy string) map[string]string {
+	all := map[string]string{topicPolicyKey: policy}
+	maps.Copy(all, settings)
+	return all
 }
 
 // limitSavedPolicy keeps a single command from turning on compaction for good. It may be meant for one topic, and at the

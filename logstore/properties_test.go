@@ -87,7 +87,14 @@ func TestCompactionStaysWithItsTopics(t *testing.T) {
 	checkPolicies(t, s, want)
 	checkPolicies(t, start(""), want)
 	checkPolicies(t, openDirs(t, dirs, logstore.Options{Disk: d, ReadOnly: true}), want)
-	checkRemembered(t, start(""), "log.retention.hours=200")
+	s = start("")
+	checkRemembered(t, s, "log.retention.hours=200")
+
+	// Leaving the key out changes nothing, unless the user has ever given it.
+	noErrors(t, s.AlterTopic("table", map[string]string{"flush.ms": "1"}))
+	checkPolicies(t, s, want)
+	noErrors(t, s.AlterTopicConfig("table", map[string]string{"cleanup.policy": "compact"}), s.AlterTopic("table", nil))
+	checkPolicies(t, s, "events=delete own=compact,delete table=delete")
 }
 
 // If the disk is too full to save that a compaction has passed to its topics, no new topic is saved without that.

@@ -113,7 +113,8 @@ func (s *Store) alterTopic(name string, named map[string]string, change func(map
 	}
 	old := record.Config
 	record.Config = change(old)
-	endsWait := record.CleanupWaits && changesCleanup(named, old, record.Config)
+	keepRememberedPolicy(&record, named, old)
+	endsWait := record.CleanupWaits && s.changesCleanup(named, old, record.Config)
 	if endsWait {
 		record.CleanupWaits = false
 	}

@@ -58,6 +58,8 @@ type Topic struct {
 	Dirs []string `json:"dirs,omitempty"`
 	// Config has the configuration keys that were set for this topic.
 	Config map[string]string `json:"config,omitempty"`
+	// RememberedPolicy is set if cleanup.policy in Config comes from a server property of an earlier start, not from the user.
+	RememberedPolicy bool `json:"rememberedPolicy,omitempty"`
 	// FormerRetention has what the topic of a mirror had instead of the retention in Config, in the last days.
 	FormerRetention []Retention `json:"formerRetention,omitempty"`
 	// LateCompaction is set if the topic of a mirror has ever become compacted. It stays if that is undone.
