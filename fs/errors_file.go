@@ -69,6 +69,9 @@ func (f *errorsFile) put(line errorLine, keep string) {
 	}
 	if len(f.lines) == errorLines {
 		oldest := slices.IndexFunc(f.lines, func(l errorLine) bool { return l.kind != keep })
+		if list := slices.IndexFunc(f.lines, errorLine.isList); list >= 0 && line.isList() { // rm -r must not push out the errors
+			oldest = list
+		}
 		f.lines = slices.Delete(f.lines, oldest, oldest+1)
 	}
 	f.lines = append(f.lines, line)
@@ -87,12 +90,14 @@ func (m *Mount) errorsContent(context.Context) (content, error) {
 	return c, nil
 }
 
+func (l errorLine) isList() bool { return l.names != nil }
+
 // suffix returns the names of a line, or else how often it was added.
-func (l *errorLine) suffix() string {
+func (l errorLine) suffix() string {
 	switch more := l.times - len(l.names); {
-	case l.names != nil && more > 0:
+	case l.isList() && more > 0:
 		return fmt.Sprintf(" %s and %d more", strings.Join(l.names, ", "), more)
-	case l.names != nil:
+	case l.isList():
 		return " " + strings.Join(l.names, ", ")
 	case l.times > 1:
 		return fmt.Sprintf(" (%d times)", l.times)

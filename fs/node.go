@@ -38,13 +38,12 @@ func (n *node) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) sysca
 	return 0
 }
 
-// Statfs describes the file system of the first log directory.
+// Statfs describes the file system of the first log directory. If that is gone, all sizes are 0: after an error, klogfs's
+// commands wouldn't recognize the mount, and couldn't tell what is wrong.
 func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	var st syscall.Statfs_t
 	if dirs := n.m.store.LogDirs(); len(dirs) > 0 && !n.m.isBucket {
-		if err := syscall.Statfs(dirs[0], &st); err != nil {
-			return toErrno(err)
-		}
+		_ = syscall.Statfs(dirs[0], &st) // status.json has the cause
 	}
 	*out = fuse.StatfsOut{}
 	out.FromStatfsT(&st)
@@ -88,7 +87,12 @@ var errManaged = errors.New("only klogfs changes this; README shows which files 
 // refuse is like denied, with a path and a cause for the file errors.
 func (n *node) refuse(path string, cause error) syscall.Errno {
 	n.m.refused(path, cause)
-	if !n.m.store.Writable() {
+	return n.m.refusal()
+}
+
+// refusal returns the errno for a change that no user can make.
+func (m *Mount) refusal() syscall.Errno {
+	if !m.store.Writable() {
 		return syscall.EROFS
 	}
 	return syscall.EPERM

@@ -18,7 +18,7 @@ import (
 const guardTime = 10 * time.Second
 
 var (
-	errProtected = fmt.Errorf("%w; rmdir deletes a topic in topics/, if the mount has --allow-delete", errManaged)
+	errProtected = fmt.Errorf("%w; rmdir deletes a topic in topics/, if the mount has --allow-delete; klogfs umount ends the mount", errManaged)
 	errGuarded   = errors.New("not removed, because this process was just refused another removal; " +
 		"remove keys and offsets with a command of their own, or delete a topic with rmdir if the mount has --allow-delete")
 )
@@ -57,7 +57,8 @@ func (g *removalGuard) hold(ctx context.Context) (release func()) {
 // refuseRemoval refuses to remove an entry of the directory, and makes the guard apply to the caller.
 func (n *dirNode) refuseRemoval(ctx context.Context, cause error) syscall.Errno {
 	n.m.guard.note(ctx)
-	return n.refuse(n.pathOf("."), cause)
+	n.m.errors.add(cause.Error(), n.pathOf(".")+": "+cause.Error()) // one line, or rm -r would push out all others
+	return n.m.refusal()
 }
 
 // checkGuard refuses the removal of a key or an offset if the guard applies to the caller.
