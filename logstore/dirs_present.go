@@ -43,7 +43,7 @@ const presenceCheck = time.Second
 // noticeAbsence takes the partitions of a log directory offline while it is gone.
 func (s *Store) noticeAbsence() {
 	for _, d := range s.dirs {
-		s.conditions.Report(s.log, slog.LevelError, "log directory "+location.Show(d.Path)+" is gone, its partitions are offline", d.CheckPresent())
+		s.conditions.Report(s.log, slog.LevelError, "log directory "+location.Show(d.Path)+" is gone, its partitions are offline", d.CheckWritable())
 	}
 }
 

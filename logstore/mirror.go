@@ -134,6 +134,9 @@ func (m *Mirror) ReadFile(name string) ([]byte, error) {
 
 // ReplaceFile atomically replaces a file at the root of the log directory.
 func (m *Mirror) ReplaceFile(name string, content []byte) error {
+	if err := m.s.dirs[0].CheckWritable(); err != nil {
+		return err
+	}
 	return layout.ReplaceFile(m.s.opts.Disk, filepath.Join(m.Dir(), name), content)
 }
 

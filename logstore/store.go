@@ -102,7 +102,6 @@ func Open(dirs []string, opts Options) (*Store, error) {
 	if s.Writable() {
 		s.removeEvery(config.RetentionCheck, s.retainUnasked)
 		s.every(config.FlushCheckpoint, s.retryMarkers)
-		s.repeat(presenceCheck, s.noticeAbsence)
 		s.startCleaner()
 	}
 	return s, nil
@@ -132,6 +131,7 @@ func (s *Store) open(dirs []string) error {
 	if s.Writable() {
 		s.every(config.FlushCheckpoint, s.writeNewCheckpoints)
 		s.every(config.ProducerIDCheck, s.expireProducers)
+		s.repeat(presenceCheck, s.noticeAbsence)
 	} else {
 		s.repeat(min(s.opts.Config.Duration(config.RetentionCheck), deletionCheck), s.noticeDeletions)
 	}
@@ -191,6 +191,9 @@ func (s *Store) Close() error {
 	}
 	close(s.logs.Done)
 	s.background.Wait()
+	if s.Writable() {
+		s.noticeAbsence() // so that no log writes into another directory
+	}
 	var g errgroup.Group
 	g.SetLimit(16)
 	parts := s.catalog.all()

@@ -222,13 +222,18 @@ func (s *Store) addFrom(tp layout.TopicPartition, n int32) error {
 	return nil
 }
 
-// checkWritable returns an error if the store is closed or read-only.
+// checkWritable returns an error if the store is closed or read-only, or if one of its log directories is gone.
 func (s *Store) checkWritable() error {
 	switch {
 	case s.logs.Closed.Load():
 		return layout.ErrClosed
 	case !s.Writable():
 		return partition.ErrReadOnly
+	}
+	for _, d := range s.dirs {
+		if err := d.CheckWritable(); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -263,6 +263,24 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
+// TestDirectoryIsEmptied: the mirror ends with an error, instead of copying into files that were deleted.
+func TestDirectoryIsEmptied(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.start()
+		w.do(func() { w.produce(l, "x") })
+		w.must(w.disk.Rename(dir, "/away"))
+		w.must(w.disk.Mkdir(dir))
+		w.do(func() { w.produce(l, "y") })
+		if err := w.wait(); err == nil || !strings.Contains(err.Error(), "has lost its") {
+			t.Errorf("the mirror has ended with %v", err)
+		}
+		if files, err := w.disk.List(dir); len(files) > 0 || err != nil {
+			t.Errorf("the empty directory has got %v: %v", files, err)
+		}
+	})
+}
+
 func TestRateAndLag(t *testing.T) {
 	simulate(t, func(w *world) {
 		l := w.create("a")

@@ -83,6 +83,7 @@ func (d *Dir) Unlock() error {
 	if d.lock == nil {
 		return nil
 	}
+	d.releaseIdentity()
 	defer func() { d.lock = nil }()
 	return d.lock.Close()
 }
@@ -175,6 +176,9 @@ func (d *Dir) Claim(marker []byte) error {
 		if err := layout.WriteMetaProperties(d.disk, d.Path, d.ID); err != nil {
 			return err
 		}
+	}
+	if err := d.holdIdentity(); err != nil {
+		return err
 	}
 	if d.Clean.Load() {
 		if err := d.disk.Remove(filepath.Join(d.Path, layout.CleanShutdownFile)); err != nil {

@@ -155,6 +155,9 @@ func (d *Dir) UseReserve(change func() error) error {
 
 // replaceFile replaces a file at the root. On a full disk, it takes a file of the reserve if that has more than keep.
 func (d *Dir) replaceFile(name string, content []byte, keep int) error {
+	if err := d.CheckWritable(); err != nil { // the file would end up in an empty mount point, or in another store
+		return err
+	}
 	path := filepath.Join(d.Path, name)
 	asTemporary := func(spare string) error {
 		err := d.disk.Rename(spare, path+layout.SuffixTemp)

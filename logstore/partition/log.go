@@ -224,9 +224,6 @@ func (p *Log) checkWritable() error {
 	case p.Shared.Closed.Load():
 		return layout.ErrClosed
 	}
-	if err := p.Dir.Absent(); err != nil { // its open files would take records, even if they were deleted
-		return fmt.Errorf("%s: %w: %w", p.Name(), ErrOffline, err)
-	}
 	return p.CheckUsable()
 }
 
@@ -240,6 +237,9 @@ func (p *Log) CheckUsable() error {
 	}
 	if cause := p.offlineCause.Load(); cause != nil {
 		return fmt.Errorf("%s: %w: %w", p.Name(), ErrOffline, *cause)
+	}
+	if err := p.Dir.Absent(); err != nil { // its open files would take records, even if they were deleted
+		return fmt.Errorf("%s: %w: %w", p.Name(), ErrOffline, err)
 	}
 	return nil
 }
