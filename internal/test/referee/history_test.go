@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 )
 
 // A topic says what may happen to its logs.
@@ -14,7 +15,9 @@ type topic struct {
 	partitions int32
 	compacted  bool
 	// cleanedLast delays compaction until the last act. Then mirrors have all records, and each cleaner empties many segments at once.
-	cleanedLast   bool
+	cleanedLast bool
+	// cleanedAtOnce lets the cleaner work after each few batches, and remove tombstones after some seconds.
+	cleanedAtOnce bool
 	transactional bool
 	// abortsOverlap allows several transactions at a time that will be aborted.
 	abortsOverlap bool
@@ -29,6 +32,7 @@ var topics = []*topic{
 	{name: "events", partitions: 1, createdAgain: true},
 	{name: "prices", partitions: 2, compacted: true, cleanedLast: true},
 	{name: "accounts", partitions: 2, compacted: true, transactional: true, losesRecords: true},
+	{name: "sessions", partitions: 1, compacted: true, cleanedAtOnce: true},
 }
 
 // The second group commits in transactions.
@@ -39,6 +43,7 @@ const (
 	transactionalProducers = 3
 	idempotentProducers    = 2
 	producers              = 8
+	plainProducer          = producers - 1
 )
 
 // An act is a part of a history. Readers follow it, and read all logs after it.
@@ -66,6 +71,7 @@ func planHistory(seed uint64, batches int) []*act {
 	for _, topic := range topics {
 		p.create(topic, topic.partitions)
 	}
+	p.writeTombstone()
 	p.write(batches)
 	p.endAct()
 	for range 2 {
@@ -76,6 +82,9 @@ func planHistory(seed uint64, batches int) []*act {
 		p.endAct()
 	}
 	p.step((*player).allowCompaction)
+	if !testing.Short() { // it takes some seconds
+		p.expireTombstone()
+	}
 	p.endAct()
 	return p.acts
 }
@@ -101,10 +110,15 @@ func (p *planner) create(topic *topic, partitions int32) {
 	if topic.cleanedLast {
 		config["cleanup.policy"] = "compact"
 		config["min.compaction.lag.ms"] = "86400000"
+	}
+	if topic.cleanedAtOnce {
+		config["min.cleanable.dirty.ratio"] = "0.01"
+	}
+	if topic.cleanedLast || topic.cleanedAtOnce {
 		config["segment.index.bytes"] = "60"
 		config["index.interval.bytes"] = "1"
 	}
-	losesTombstones := topic.compacted && !topic.cleanedLast && p.seed%4 >= 2
+	losesTombstones := topic.cleanedAtOnce || topic.compacted && !topic.cleanedLast && p.seed%4 < 2
 	if losesTombstones {
 		config["delete.retention.ms"] = "5000"
 	}
@@ -135,8 +149,10 @@ func (p *planner) change(topic *topic) {
 	}
 }
 
-func (a *act) find(name string) *log {
-	for _, l := range a.logs {
+func (a *act) find(name string) *log { return findLog(a.logs, name) }
+
+func findLog(logs []*log, name string) *log {
+	for _, l := range logs {
 		if l.String() == name {
 			return l
 		}
@@ -188,15 +204,20 @@ func (p *planner) endTransaction(producer int) {
 }
 
 func (p *planner) produce(producer int, l *log, txn *transaction) {
-	base := l.end()
-	for range 1 + p.IntN(5) {
-		l.entries = append(l.entries, p.record(l, txn))
+	var entries []entry
+	for i := range 1 + p.Int64N(5) {
+		entries = append(entries, p.record(l, l.end()+i, txn))
 	}
-	entries := l.entries[base:]
+	p.appendBatch(producer, l, entries...)
+}
+
+func (p *planner) appendBatch(producer int, l *log, entries ...entry) {
+	base := l.end()
+	l.entries = append(l.entries, entries...)
 	p.step(func(pl *player) { pl.produce(producer, l, base, entries) })
 }
 
-func (p *planner) record(l *log, txn *transaction) entry {
+func (p *planner) record(l *log, offset int64, txn *transaction) entry {
 	e := entry{
 		key:   new("key" + strconv.Itoa(p.IntN(12))),
 		value: new(strings.Repeat(fmt.Sprintf("%08x ", p.Uint32()), 1+p.IntN(20))),
@@ -211,7 +232,7 @@ func (p *planner) record(l *log, txn *transaction) entry {
 	case n == 6 && !l.compacted:
 		e.key = nil
 	case n == 6 && l.partition > 0: // compaction leaves scattered records there, and none in partition 0
-		e.key = new(fmt.Sprint("once", l.end()))
+		e.key = new(fmt.Sprint("once", offset))
 	}
 	return e
 }

@@ -1,10 +1,16 @@
 package referee
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
+
+	"klogfs/logstore/layout"
 )
 
 // A place is where a history lies. Its function open is called after the first act.
@@ -64,7 +70,7 @@ var serverProperties = map[string]string{
 	"auto.create.topics.enable":       "false",
 }
 
-// startServers starts the servers to which the history is produced. It returns a function that stops them, or for odd seeds kills them.
+// startServers starts the servers to which the history is produced. It returns a function that stops them, or kills them.
 func (r *run) startServers() (stop func()) {
 	args := []string{"--create", "--allow-delete"}
 	for key, value := range serverProperties {
@@ -88,11 +94,21 @@ func (r *run) startServers() (stop func()) {
 	r.original = r.outletAt(r.t, r.broker.Addr())
 	r.original.isKafka = true
 	return func() {
-		if r.seed%2 == 1 {
+		if r.seed%2 == 0 {
 			store.end(syscall.SIGKILL)
 			r.broker.Kill()
 		}
 		store.end(syscall.SIGTERM)
 		r.broker.Stop()
+	}
+}
+
+// requireUncleanShutdown fails unless both servers were killed. CI has only one seed, which must not lose these kills.
+func (r *run) requireUncleanShutdown() {
+	for _, dir := range []string{r.store.source, r.broker.LogDir()} {
+		_, err := os.Stat(filepath.Join(dir, layout.CleanShutdownFile))
+		if !errors.Is(err, fs.ErrNotExist) {
+			r.t.Errorf("the server of %s wasn't killed: looking for %s gives the error %v", dir, layout.CleanShutdownFile, err)
+		}
 	}
 }

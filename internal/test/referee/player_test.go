@@ -222,7 +222,7 @@ func (p *player) fill(logs []*log, stop <-chan struct{}) error {
 		case <-time.After(10 * time.Millisecond):
 		}
 		l := logs[i%len(logs)]
-		client, result := p.producers[producers-1], make(chan error, 1)
+		client, result := p.producers[plainProducer], make(chan error, 1)
 		r := &kgo.Record{Topic: l.name, Partition: l.partition, Key: []byte(fillerKey), Value: []byte(fillerKey)}
 		client.Produce(p.t.Context(), r, func(_ *kgo.Record, err error) { result <- err })
 		if err := client.Flush(p.t.Context()); err != nil {

@@ -97,6 +97,9 @@ func (r *run) all() {
 		p.end(syscall.SIGTERM)
 	}
 	stopServers()
+	if r.seed == 0 && !testing.Short() {
+		r.requireUncleanShutdown()
+	}
 	r.players = nil
 	r.readOnce(questions, func(rt *route) bool { return !rt.followed })
 	r.report()
@@ -147,6 +150,7 @@ func (r *run) readAfter(a *act, questions []*question) {
 		r.openSites()
 	}
 	if a == r.lastAct() && r.original.isKafka {
+		r.requireExpiry()
 		r.t.Run("original", func(t *testing.T) { r.ask(t, r.original, r.clients, questions) })
 	}
 	updated := map[*site]bool{}

@@ -1,0 +1,85 @@
+package referee
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"klogfs/internal/test/fixture"
+)
+
+// This file has the parts of a history that chance would seldom bring about.
+
+// roll ends the active segment of a log whose indexes are full after five batches.
+func (p *planner) roll(l *log) {
+	for range 7 {
+		p.produce(plainProducer, l, nil)
+	}
+}
+
+// expiringLog begins with a value and its tombstone. No later record has their key, so only expiry removes the tombstone.
+const (
+	expiringLog     = "sessions-0"
+	tombstoneOffset = 1
+)
+
+func (p *planner) writeTombstone() {
+	l := findLog(p.logs, expiringLog)
+	key := new("expired")
+	p.appendBatch(plainProducer, l, entry{key: key, value: new("value"), time: p.now})
+	p.appendBatch(plainProducer, l, entry{key: key, time: p.now})
+	p.roll(l)
+}
+
+// expireTombstone gives the cleaner work once the tombstone may go. A cleaner doesn't visit a log for a tombstone alone.
+func (p *planner) expireTombstone() {
+	l := findLog(p.logs, expiringLog)
+	p.step(func(pl *player) {
+		fixture.Until(pl.t, func() error { return mayRemoveTombstone(pl.t.Context(), pl.older, l) })
+	})
+	p.roll(l)
+}
+
+// tombstoneHorizon returns the time from which a cleaner removes the tombstone, or the zero time if it has done so.
+func tombstoneHorizon(ctx context.Context, client *kgo.Client, l *log) (time.Time, error) {
+	headers, err := fetchHeaders(ctx, client, l)
+	if err != nil {
+		return time.Time{}, err
+	}
+	for _, h := range headers {
+		if h.BaseOffset != tombstoneOffset || h.Count == 0 {
+			continue
+		}
+		if !h.Attributes.HasDeleteHorizon() {
+			return time.Time{}, fmt.Errorf("%s: the cleaner hasn't seen the tombstone", l)
+		}
+		return time.UnixMilli(h.BaseTimestamp), nil
+	}
+	return time.Time{}, nil
+}
+
+func mayRemoveTombstone(ctx context.Context, client *kgo.Client, l *log) error {
+	horizon, err := tombstoneHorizon(ctx, client, l)
+	if err == nil && !time.Now().After(horizon) {
+		return fmt.Errorf("%s: the tombstone stays until %v", l, horizon)
+	}
+	return err
+}
+
+func hasRemovedTombstone(ctx context.Context, client *kgo.Client, l *log) error {
+	horizon, err := tombstoneHorizon(ctx, client, l)
+	if err == nil && !horizon.IsZero() {
+		return fmt.Errorf("%s: the tombstone is still there, with the delete horizon %v", l, horizon)
+	}
+	return err
+}
+
+// requireExpiry fails unless the broker and the store remove the tombstone.
+func (r *run) requireExpiry() {
+	l := r.lastAct().find(expiringLog)
+	for _, o := range []*outlet{r.original, r.store.served} {
+		fixture.Until(r.t, func() error { return hasRemovedTombstone(r.t.Context(), o.client, l) })
+	}
+}
