@@ -20,7 +20,9 @@ type place struct {
 	needs      []string
 	// onlyRests is set for a place that nobody reads while it is written.
 	onlyRests bool
-	open      func(r *run, followed bool) *site
+	// remote is set for a server that klogfs reads through kafka://. At rest, it runs, but nobody writes to it.
+	remote bool
+	open   func(r *run, followed bool) *site
 }
 
 var places = []*place{
@@ -31,6 +33,8 @@ var places = []*place{
 		return r.mirrorTo(r.bucket.Address(fmt.Sprintf("%d-%v", r.seed, followed)), followed)
 	}},
 	{name: "copy", needs: []string{"/dev/fuse", "rsync"}, onlyRests: true, open: openCopy},
+	{name: "cluster", needsKafka: true, remote: true, open: func(r *run, _ bool) *site { return remoteSite(r.original) }},
+	{name: "server", remote: true, open: func(r *run, _ bool) *site { return remoteSite(r.store.served) }},
 }
 
 // A site is an open place.
@@ -41,7 +45,7 @@ type site struct {
 	moved bool
 	// update is called after each act, if it is set.
 	update func(*testing.T)
-	// served is a klogfs serve that follows the site. It shows when an act has arrived.
+	// served is the site's server, or a klogfs serve that follows the site. It shows when an act has arrived.
 	served *outlet
 }
 
@@ -50,6 +54,10 @@ func openStore(r *run, followed bool) *site {
 		return r.store
 	}
 	return &site{source: r.store.source}
+}
+
+func remoteSite(server *outlet) *site {
+	return &site{source: "kafka://" + server.address, served: server}
 }
 
 // mirrorTo starts a mirror. One that will be read at rest runs once after each act instead.

@@ -71,6 +71,15 @@ func questionsAfter(r *rand.Rand, a *act) (all []*question) {
 	return all
 }
 
+// questionsByTime returns searches for times all over a history. The first is for a time before every record.
+func questionsByTime(a *act) (all []*question) {
+	const count = 6
+	for i := range tick(count) {
+		all = append(all, &question{logs: a.logs, committed: i%2 == 0, from: fromTime, time: a.logs[0].now * i / count})
+	}
+	return all
+}
+
 // questionDuring returns the question of a reader that waits for the records of an act.
 func questionDuring(before, a *act, committed bool) *question {
 	q := &question{committed: committed, from: fromOffset, offsets: map[*log]int64{}, maxBytes: 1 << 20, follows: true}

@@ -91,6 +91,8 @@ func (r *run) all() {
 		questions = questionsAfter(random, a)
 		r.readAfter(a, questions)
 	}
+	withTimes := slices.Concat(questions, questionsByTime(r.lastAct()))
+	r.readOnce(withTimes, func(rt *route) bool { return !rt.followed && rt.place.remote })
 	r.readOnce(questions, func(rt *route) bool { return rt.followed && rt.way.copies })
 
 	for _, p := range slices.Backward(r.followers) {
@@ -101,7 +103,7 @@ func (r *run) all() {
 		r.requireUncleanShutdown()
 	}
 	r.players = nil
-	r.readOnce(questions, func(rt *route) bool { return !rt.followed })
+	r.readOnce(questions, func(rt *route) bool { return !rt.followed && !rt.place.remote })
 	r.report()
 }
 
@@ -151,6 +153,7 @@ func (r *run) readAfter(a *act, questions []*question) {
 	}
 	if a == r.lastAct() && r.original.isKafka {
 		r.requireExpiry()
+		r.requireEmptySegment()
 		r.t.Run("original", func(t *testing.T) { r.ask(t, r.original, r.clients, questions) })
 	}
 	updated := map[*site]bool{}

@@ -54,6 +54,7 @@ func chooseRoutes(t *testing.T, hasKafka bool) (chosen []*route) {
 		}
 	}
 	all = slices.DeleteFunc(all, func(rt *route) bool { return rt.followed && rt.place.onlyRests })
+	all = slices.DeleteFunc(all, func(rt *route) bool { return rt.place.remote && !rt.way.takesRemote })
 	matching := filter(all, func(rt *route) bool { return pattern.MatchString(rt.String()) })
 	if len(matching) == 0 {
 		t.Fatalf("REFEREE_ROUTE matches none of %v", all)

@@ -3,11 +3,14 @@ package referee
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"klogfs/internal/test/fixture"
+	"klogfs/logstore/layout"
 )
 
 // This file has the parts of a history that chance would seldom bring about.
@@ -81,5 +84,18 @@ func (r *run) requireExpiry() {
 	l := r.lastAct().find(expiringLog)
 	for _, o := range []*outlet{r.original, r.store.served} {
 		fixture.Until(r.t, func() error { return hasRemovedTombstone(r.t.Context(), o.client, l) })
+	}
+}
+
+// requireEmptySegment fails unless Kafka's cleaner has left a first segment of 0 bytes with CI's seed. A broker then answers
+// a search for an early time with no offset, which klogfs must not believe.
+func (r *run) requireEmptySegment() {
+	if r.seed != 0 {
+		return
+	}
+	first, err := os.Stat(filepath.Join(r.broker.LogDir(), "prices-0", layout.SegmentFile(0, layout.SuffixLog)))
+	check(r.t, err)
+	if first.Size() > 0 {
+		r.t.Errorf("the first segment of prices-0 has %d bytes, want 0", first.Size())
 	}
 }

@@ -20,15 +20,17 @@ type way struct {
 	name string
 	// copies is set for a way that copies the place once, to Kafka. The others show it as it grows.
 	copies bool
-	needs  []string
-	open   func(r *run, t *testing.T, s *site) *outlet
+	// takesRemote is set if the way can begin at kafka://.
+	takesRemote bool
+	needs       []string
+	open        func(r *run, t *testing.T, s *site) *outlet
 }
 
 var ways = []*way{
-	{name: "cat", open: func(_ *run, _ *testing.T, s *site) *outlet {
+	{name: "cat", takesRemote: true, open: func(_ *run, _ *testing.T, s *site) *outlet {
 		return &outlet{address: s.source, readers: []*reader{cat}}
 	}},
-	{name: "mount", needs: []string{"/dev/fuse"}, open: (*run).mount},
+	{name: "mount", takesRemote: true, needs: []string{"/dev/fuse"}, open: (*run).mount},
 	{name: "restore-to-disks", copies: true, open: (*run).restoreToDisks},
 	{name: "restore-to-broker", copies: true, open: (*run).restoreToBroker},
 	{name: "serve", open: (*run).serve}, // the last, because it recovers a killed store
