@@ -23,12 +23,14 @@ type topic struct {
 	abortsOverlap bool
 	grows         bool
 	losesRecords  bool
-	createdAgain  bool
+	// startsLarge is set for the topic of largeLog.
+	startsLarge  bool
+	createdAgain bool
 }
 
 var topics = []*topic{
 	{name: "orders", partitions: 2, transactional: true, abortsOverlap: true, grows: true},
-	{name: "payments", partitions: 2, transactional: true, losesRecords: true},
+	{name: "payments", partitions: 2, transactional: true, losesRecords: true, startsLarge: true},
 	{name: "events", partitions: 1, createdAgain: true},
 	{name: "prices", partitions: 2, compacted: true, cleanedLast: true},
 	{name: "accounts", partitions: 2, compacted: true, transactional: true, losesRecords: true},
@@ -71,9 +73,11 @@ func planHistory(seed uint64, batches int) []*act {
 	for _, topic := range topics {
 		p.create(topic, topic.partitions)
 	}
+	deleteLargeSegment := p.writeLargeSegment()
 	p.writeTombstone()
 	p.write(batches)
 	p.endAct()
+	deleteLargeSegment()
 	for range 2 {
 		for _, i := range p.Perm(len(topics)) {
 			p.change(topics[i])
@@ -114,7 +118,10 @@ func (p *planner) create(topic *topic, partitions int32) {
 	if topic.cleanedAtOnce {
 		config["min.cleanable.dirty.ratio"] = "0.01"
 	}
-	if topic.cleanedLast || topic.cleanedAtOnce {
+	if topic.startsLarge {
+		config["max.message.bytes"] = strconv.Itoa(largestBatch)
+	}
+	if topic.cleanedLast || topic.cleanedAtOnce || topic.startsLarge {
 		config["segment.index.bytes"] = "60"
 		config["index.interval.bytes"] = "1"
 	}
@@ -143,10 +150,13 @@ func (p *planner) change(topic *topic) {
 	case topic.losesRecords:
 		l := pick(p.Rand, own...)
 		followedFrom := p.acts[len(p.acts)-1].find(l.String()).stable()
-		start := l.start + p.Int64N(followedFrom-l.start+1)
-		l.start = start
-		p.step(func(pl *player) { pl.deleteRecords(l, start) })
+		p.deleteRecords(l, l.start+p.Int64N(followedFrom-l.start+1))
 	}
+}
+
+func (p *planner) deleteRecords(l *log, start int64) {
+	l.start = start
+	p.step(func(pl *player) { pl.deleteRecords(l, start) })
 }
 
 func (a *act) find(name string) *log { return findLog(a.logs, name) }

@@ -32,6 +32,7 @@ var places = []*place{
 	{name: "bucket", open: func(r *run, followed bool) *site {
 		return r.mirrorTo(r.bucket.Address(fmt.Sprintf("%d-%v", r.seed, followed)), followed)
 	}},
+	{name: "killed", needsKafka: true, open: openKilled},
 	{name: "copy", needs: []string{"/dev/fuse", "rsync"}, onlyRests: true, open: openCopy},
 	{name: "cluster", needsKafka: true, remote: true, open: func(r *run, _ bool) *site { return remoteSite(r.original) }},
 	{name: "server", remote: true, open: func(r *run, _ bool) *site { return remoteSite(r.store.served) }},
@@ -43,6 +44,8 @@ type site struct {
 	source string
 	// moved is set for a store in another directory. A server aborts its open transactions.
 	moved bool
+	// copiesAgain is set for a mirror with pauses. If it may have missed a tombstone, it empties the log and begins again.
+	copiesAgain bool
 	// update is called after each act, if it is set.
 	update func(*testing.T)
 	// served is the site's server, or a klogfs serve that follows the site. It shows when an act has arrived.
@@ -103,7 +106,7 @@ func (r *run) startServers() (stop func()) {
 	r.original.isKafka = true
 	return func() {
 		if r.seed%2 == 0 {
-			store.end(syscall.SIGKILL)
+			store.kill(r.t)
 			r.broker.Kill()
 		}
 		store.end(syscall.SIGTERM)

@@ -65,6 +65,7 @@ func newPlayer(t *testing.T, addr string, seed uint64, clock *clock) *player {
 		turn := seed + uint64(i)
 		codec := codecs[turn%uint64(len(codecs))]
 		options := []kgo.Opt{kgo.ManualFlushing(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(codec)}
+		options = append(options, kgo.ProducerBatchMaxBytes(largestBatch))
 		if i < transactionalProducers {
 			options = append(options, kgo.TransactionalID(fmt.Sprint("producer", i)), kgo.TransactionTimeout(time.Hour))
 		} else if i >= transactionalProducers+idempotentProducers {

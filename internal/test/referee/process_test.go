@@ -70,13 +70,22 @@ func (p *process) end(signal syscall.Signal) {
 	<-p.exited
 }
 
+// kill fails if the process has ended in another way before.
+func (p *process) kill(t *testing.T) {
+	t.Helper()
+	p.end(syscall.SIGKILL)
+	if p.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+		t.Fatalf("%s has ended before it was killed: %v", p, p.ProcessState)
+	}
+}
+
 func (p *process) endOfLog() string {
 	log := p.log.String()
 	return log[max(0, len(log)-3000):]
 }
 
-// startKlogfs starts a command, and waits until it prints that it is ready.
-func startKlogfs(t *testing.T, ready string, args ...string) *process {
+// launchKlogfs starts a command, and checks its log when the test ends.
+func launchKlogfs(t *testing.T, args ...string) *process {
 	t.Helper()
 	p := start(t, exec.Command(klogfs, args...))
 	t.Cleanup(func() {
@@ -90,6 +99,13 @@ func startKlogfs(t *testing.T, ready string, args ...string) *process {
 			t.Logf("end of the log of %s:\n%s", p, p.endOfLog())
 		}
 	})
+	return p
+}
+
+// startKlogfs starts a command, and waits until it prints that it is ready.
+func startKlogfs(t *testing.T, ready string, args ...string) *process {
+	t.Helper()
+	p := launchKlogfs(t, args...)
 	fixture.Eventually(t, func() bool {
 		select {
 		case <-p.exited:

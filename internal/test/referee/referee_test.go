@@ -38,6 +38,8 @@ type run struct {
 	broker   *kafkatest.Broker
 	store    *site
 	original *outlet
+	// killed is nil unless a route has that place.
+	killed *killedMirror
 	// followers are ended before the places are read at rest.
 	followers []*process
 	// target takes the restores into a running broker.
@@ -95,6 +97,9 @@ func (r *run) all() {
 	r.readOnce(withTimes, func(rt *route) bool { return !rt.followed && rt.place.remote })
 	r.readOnce(questions, func(rt *route) bool { return rt.followed && rt.way.copies })
 
+	if r.killed != nil {
+		r.t.Run("killed/set-aside", r.killed.end)
+	}
 	for _, p := range slices.Backward(r.followers) {
 		p.end(syscall.SIGTERM)
 	}
@@ -131,9 +136,16 @@ func (r *run) play(a *act) {
 	readings := map[*route]*reading{}
 	for _, rt := range r.following() {
 		committed := (r.seed+uint64(a.number))%3 > 0
-		readings[rt] = r.begin(rt.outlet, r.readerOnDuty(rt, a), questionDuring(r.acts[a.number-1], a, committed))
+		q := questionDuring(r.acts[a.number-1], a, committed)
+		if rt.site.copiesAgain {
+			q.logs = filter(q.logs, func(l *log) bool { return !l.losesTombstones })
+		}
+		readings[rt] = r.begin(rt.outlet, r.readerOnDuty(rt, a), q)
 	}
-	for _, step := range a.steps {
+	for i, step := range a.steps {
+		if r.killed != nil {
+			r.killed.beforeStep(a, i)
+		}
 		r.clock.advance()
 		for _, p := range r.players {
 			step(p)
@@ -150,6 +162,9 @@ func (r *run) readAfter(a *act, questions []*question) {
 	r.await(r.t, r.store.served, a)
 	if a.number == 0 {
 		r.openSites()
+	}
+	if r.killed != nil {
+		r.await(r.t, r.killed.site.served, a)
 	}
 	if a == r.lastAct() && r.original.isKafka {
 		r.requireExpiry()

@@ -2,9 +2,11 @@ package referee
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,6 +22,29 @@ func (p *planner) roll(l *log) {
 	for range 7 {
 		p.produce(plainProducer, l, nil)
 	}
+}
+
+// largeLog begins with a segment of over 1 MiB. A mirror sets such a segment aside with a link, and smaller ones by copying.
+const (
+	largeLog     = "payments-0"
+	largeBytes   = 1 << 20
+	largestBatch = 2 * largeBytes
+)
+
+// writeLargeSegment returns a function that deletes the segment. With -short, no mirror keeps running, so the segment is left out.
+func (p *planner) writeLargeSegment() (deleteSegment func()) {
+	if testing.Short() {
+		return func() {}
+	}
+	noise := make([]byte, largeBytes) // no codec makes it smaller
+	for i := range noise {
+		noise[i] = byte(p.Uint32())
+	}
+	l := findLog(p.logs, largeLog)
+	p.appendBatch(plainProducer, l, entry{value: new(base64.StdEncoding.EncodeToString(noise)), time: p.now})
+	p.roll(l)
+	end := l.end()
+	return func() { p.deleteRecords(l, end) }
 }
 
 // expiringLog begins with a value and its tombstone. No later record has their key, so only expiry removes the tombstone.
