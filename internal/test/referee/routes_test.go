@@ -5,6 +5,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"klogfs/internal/test/fixture"
@@ -29,15 +30,25 @@ func (rt *route) String() string {
 	return rt.place.name + "/resting/" + rt.way.name
 }
 
-// make soak takes all routes. make test-all meets each choice, but starts few brokers.
-const (
-	shortRoutes = `store/followed/(serve|mount)|(mirror|bucket)/resting/serve|bucket/resting/cat`
-	usualRoutes = `(disk|store|mirror|bucket)/.*/serve|(disk|bucket)/followed/mount|(store|mirror)/resting/mount|mirror/followed/cat|resting/cat|` +
-		`(mirror/resting|disk/followed)/restore-to-disks|(bucket/resting|store/followed)/restore-to-broker`
+// make soak takes all routes. make test-all meets each place and each way, but starts few brokers, and leaves the routes
+// of make test to that tier where it can.
+var (
+	shortRoutes = []string{"store/followed/(serve|mount)", "(mirror|bucket)/resting/serve", "bucket/resting/cat"}
+	usualRoutes = []string{
+		"disk/followed/(serve|mount|restore-to-disks)", "disk/resting/cat",
+		"store/followed/(serve|restore-to-broker)", "store/resting/(serve|mount)",
+		"mirror/followed/cat", "mirror/resting/restore-to-disks",
+		"bucket/followed/(serve|mount)", "bucket/resting/restore-to-broker",
+		"killed/followed/serve", "killed/resting/cat",
+		"copy/resting/cat",
+		"cluster/followed/mount", "cluster/resting/cat",
+		"server/resting/cat",
+	}
 )
 
 func routePattern() string {
-	return cmp.Or(os.Getenv("REFEREE_ROUTE"), fixture.Size(shortRoutes, fixture.SoakSize(usualRoutes, ".")))
+	routes := fixture.Size(shortRoutes, fixture.SoakSize(usualRoutes, []string{"."}))
+	return cmp.Or(os.Getenv("REFEREE_ROUTE"), strings.Join(routes, "|"))
 }
 
 // chooseRoutes returns the routes of this run whose needs are met. It skips a subtest for each of the others.
