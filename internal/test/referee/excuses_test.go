@@ -1,15 +1,20 @@
 package referee
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/test/fixture"
 )
 
 // noOffsetForTime is the error of each reader if a search by time finds nothing.
 const noOffsetForTime = "no offset for that time"
+
+// brokerFindsNothing is the only excuse for Kafka. The others are for a client.
+const brokerFindsNothing = "the original broker finds no record by that time"
 
 // excuse returns why a fault is the client's or Kafka's, or "" if klogfs is to blame.
 func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expectation, got *result, f *fault) string {
@@ -22,7 +27,7 @@ func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expect
 	case rd.mixesUpAborts && q.committed && x.log.abortsOverlap && misjudges:
 		return "aborted transactions overlap"
 	case isOriginalBroker && got.Error == noOffsetForTime:
-		return "the original broker finds no record by that time"
+		return brokerFindsNothing
 	case rd.failsAtEmptyBatches && x.log.compacted && stumbles:
 		headers, err := fetchHeaders(t.Context(), o.client, x.log)
 		check(t, err)
@@ -39,6 +44,25 @@ func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expect
 		}
 	}
 	return ""
+}
+
+// A tally counts a reader's reads of partitions, and those that were excused as its own fault.
+type tally struct{ reads, excused int }
+
+// limitExcuses fails if a client was excused so often that its excuses could hide a fault of klogfs.
+// The share varies widely between single histories and routes, so the limits hold only for the runs of the three tiers.
+func (s *tools) limitExcuses(t *testing.T, histories uint64) {
+	isTier := os.Getenv("REFEREE_ROUTE") == "" && (fixture.Seed() == 0 || histories >= soakHistories)
+	if !isTier {
+		t.Logf("excuses are limited only on a tier's routes, with seed 0 or %d histories", soakHistories)
+		return
+	}
+	for _, client := range s.clients {
+		got := s.tallies[client]
+		if got.excused*100 > got.reads*client.excusedPercent {
+			t.Errorf("%s was excused in %d of %d reads, want at most %d%%", client.name, got.excused, got.reads, client.excusedPercent)
+		}
+	}
 }
 
 // isAtKeptBatch reports whether empty batches are next from an offset on, and Kafka's cleaner would keep each of them.

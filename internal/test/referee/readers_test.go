@@ -71,6 +71,8 @@ type reader struct {
 	// filtersByTime: it leaves out older records after the first one that is new enough.
 	filtersByTime bool
 	lacksGroups   bool
+	// excusedPercent is the largest share of its reads that may be excused as its own fault.
+	excusedPercent int
 }
 
 // startClients returns Kafka's clients. Each process serves all seeds and routes. Without Kafka, there are only the clients in Go.
@@ -79,7 +81,10 @@ func startClients(t *testing.T, kafka *kafkatest.Kafka) []*reader {
 	clients := []*reader{
 		{name: "franz-go", read: readWithFranz},
 		{name: "Sarama", read: readWithSarama},
-		{name: "kafka-go", read: eachPart(readWithKafkaGo), showsAborted: true, failsAtEmptyBatches: true, failsInCleanedBatches: true},
+		{
+			name: "kafka-go", read: eachPart(readWithKafkaGo), showsAborted: true, failsAtEmptyBatches: true, failsInCleanedBatches: true,
+			excusedPercent: 25, // 15 are usual, and 40 would be every read of a compacted log
+		},
 	}
 	if kafka == nil {
 		return clients
@@ -90,6 +95,7 @@ func startClients(t *testing.T, kafka *kafkatest.Kafka) []*reader {
 		&reader{
 			name: "KafkaJS", read: startProgram(t, kafkatest.Node(t, "testdata/read.js")),
 			mixesUpAborts: true, failsAtEmptyBatches: true, searchesStable: true,
+			excusedPercent: 8, // 3 are usual, and 15 would be every committed read of a log whose aborts overlap
 		},
 	)
 }

@@ -88,17 +88,23 @@ func (r *run) judge(t *testing.T, g *reading) {
 	if r.verdicts[name] == nil {
 		r.verdicts[name] = map[string]int{}
 	}
+	count := r.tallies[g.reader]
+	count.reads += len(g.expected)
 	for i, x := range g.expected {
 		f := x.judge(&g.results[i], r.clock)
 		if f == nil {
 			r.verdicts[name]["right"]++
 		} else if excuse := r.excuse(t, g.outlet, g.reader, g.question, x, &g.results[i], f); excuse != "" {
 			r.verdicts[name]["excused, "+excuse]++
+			if excuse != brokerFindsNothing {
+				count.excused++
+			}
 		} else {
 			r.verdicts[name]["wrong"]++
 			t.Errorf("%s, %s, %s: %s", name, g.question, x.log, f.text)
 		}
 	}
+	r.tallies[g.reader] = count
 }
 
 func (r *run) report() {

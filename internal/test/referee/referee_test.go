@@ -23,7 +23,10 @@ type tools struct {
 	kafka   *kafkatest.Kafka
 	clients []*reader
 	bucket  *s3test.Server
+	tallies map[*reader]tally
 }
+
+const soakHistories = 8
 
 // A run sends the history of one seed along the routes.
 type run struct {
@@ -51,11 +54,12 @@ type run struct {
 }
 
 func TestReferee(t *testing.T) {
-	histories, err := strconv.ParseUint(cmp.Or(os.Getenv("REFEREE_HISTORIES"), fixture.Size("1", fixture.SoakSize("1", "8"))), 10, 64)
+	usual := fixture.Size(1, fixture.SoakSize(1, soakHistories))
+	histories, err := strconv.ParseUint(cmp.Or(os.Getenv("REFEREE_HISTORIES"), fmt.Sprint(usual)), 10, 64)
 	if err != nil || histories == 0 {
 		t.Fatal("set REFEREE_HISTORIES to a number above 0, or unset it")
 	}
-	shared := &tools{bucket: s3test.Start(t)}
+	shared := &tools{bucket: s3test.Start(t), tallies: map[*reader]tally{}}
 	if !testing.Short() {
 		shared.kafka = kafkatest.Require(t)
 	}
@@ -72,6 +76,7 @@ func TestReferee(t *testing.T) {
 			r.all()
 		})
 	}
+	shared.limitExcuses(t, histories)
 }
 
 func (r *run) sayHowToRepeat(t *testing.T, routes string) {
