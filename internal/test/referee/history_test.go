@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 )
 
 // A topic says what may happen to its logs.
@@ -67,26 +66,32 @@ type planner struct {
 	acts  []*act
 }
 
-// planHistory returns acts with about so many batches each.
-func planHistory(seed uint64, batches int) []*act {
+// planHistory returns acts with about so many batches each. Only a long history has the scenes, which take some seconds.
+func planHistory(seed uint64, batches int, long bool) []*act {
 	p := &planner{Rand: rand.New(rand.NewPCG(seed, 1)), seed: seed}
-	for _, topic := range topics {
+	used := filter(topics, func(t *topic) bool { return long || !t.cleanedAtOnce })
+	for _, topic := range used {
 		p.create(topic, topic.partitions)
 	}
-	deleteLargeSegment := p.writeLargeSegment()
-	p.writeTombstone()
+	var afterLarge int64
+	if long {
+		afterLarge = p.writeLargeSegment()
+		p.writeTombstone()
+	}
 	p.write(batches)
 	p.endAct()
-	deleteLargeSegment()
+	if long {
+		p.deleteRecords(findLog(p.logs, largeLog), afterLarge)
+	}
 	for range 2 {
-		for _, i := range p.Perm(len(topics)) {
-			p.change(topics[i])
-			p.write(batches / len(topics))
+		for _, i := range p.Perm(len(used)) {
+			p.change(used[i])
+			p.write(batches / len(used))
 		}
 		p.endAct()
 	}
 	p.step((*player).allowCompaction)
-	if !testing.Short() { // it takes some seconds
+	if long {
 		p.expireTombstone()
 	}
 	p.endAct()

@@ -71,7 +71,7 @@ func TestReferee(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := &run{tools: shared, t: t, seed: seed, verdicts: map[string]map[string]int{}}
 			r.sayHowToRepeat(t, routePattern())
-			r.acts = planHistory(seed, fixture.Size(120, 300))
+			r.acts = planHistory(seed, fixture.Size(120, 300), !testing.Short())
 			r.routes = chooseRoutes(t, r.kafka != nil)
 			r.all()
 		})

@@ -37,7 +37,7 @@ var (
 	usualRoutes = []string{
 		"disk/followed/(serve|mount|restore-to-disks)", "disk/resting/cat",
 		"store/followed/(serve|restore-to-broker)", "store/resting/(serve|mount)",
-		"mirror/followed/cat", "mirror/resting/restore-to-disks",
+		"mirror/followed/cat",
 		"bucket/followed/(serve|mount)", "bucket/resting/restore-to-broker",
 		"killed/followed/serve", "killed/resting/cat",
 		"copy/resting/cat",

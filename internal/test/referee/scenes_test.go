@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,7 +14,7 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// This file has the parts of a history that chance would seldom bring about.
+// This file has the scenes: the parts of a history that chance would seldom bring about. It also checks that they have happened.
 
 // roll ends the active segment of a log whose indexes are full after five batches.
 func (p *planner) roll(l *log) {
@@ -31,11 +30,8 @@ const (
 	largestBatch = 2 * largeBytes
 )
 
-// writeLargeSegment returns a function that deletes the segment. With -short, no mirror keeps running, so the segment is left out.
-func (p *planner) writeLargeSegment() (deleteSegment func()) {
-	if testing.Short() {
-		return func() {}
-	}
+// writeLargeSegment returns an offset after that segment.
+func (p *planner) writeLargeSegment() int64 {
 	noise := make([]byte, largeBytes) // no codec makes it smaller
 	for i := range noise {
 		noise[i] = byte(p.Uint32())
@@ -43,8 +39,7 @@ func (p *planner) writeLargeSegment() (deleteSegment func()) {
 	l := findLog(p.logs, largeLog)
 	p.appendBatch(plainProducer, l, entry{value: new(base64.StdEncoding.EncodeToString(noise)), time: p.now})
 	p.roll(l)
-	end := l.end()
-	return func() { p.deleteRecords(l, end) }
+	return l.end()
 }
 
 // expiringLog begins with a value and its tombstone. No later record has their key, so only expiry removes the tombstone.

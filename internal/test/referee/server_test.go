@@ -53,14 +53,18 @@ func hasNoOpenTransactions(ctx context.Context, client *kgo.Client, logs []*log)
 	return nil
 }
 
-type listOffsets func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error)
-
-func hasOffsets(ctx context.Context, kind string, list listOffsets, logs []*log, want func(*log) int64) error {
+func topicsOf(logs []*log) []string {
 	names := map[string]bool{}
 	for _, l := range logs {
 		names[l.name] = true
 	}
-	offsets, err := list(ctx, slices.Collect(maps.Keys(names))...)
+	return slices.Collect(maps.Keys(names))
+}
+
+type listOffsets func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error)
+
+func hasOffsets(ctx context.Context, kind string, list listOffsets, logs []*log, want func(*log) int64) error {
+	offsets, err := list(ctx, topicsOf(logs)...)
 	if err != nil {
 		return err
 	}
@@ -94,10 +98,7 @@ func hasCompacted(ctx context.Context, client *kgo.Client, logs []*log) error {
 // segment may hide just a few.
 func (r *run) findsAllTimes(ctx context.Context, o *outlet) error {
 	admin := kadm.NewClient(o.client)
-	var names []string
-	for _, topic := range topics {
-		names = append(names, topic.name)
-	}
+	names := topicsOf(r.lastAct().logs)
 	for at, timestamp := range r.clock {
 		found, err := admin.ListOffsetsAfterMilli(ctx, timestamp, names...)
 		if err != nil {
