@@ -89,4 +89,3 @@ func (f *failures) addTo(ps problems) {
 		ps.add(task.(string), err.(error))
 	}
 }
-
