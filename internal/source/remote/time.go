@@ -29,7 +29,7 @@ func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, 
 	return offset, nil
 }
 
-// offsetSince returns the offset of the first record at or after a time, or −1 if there is none. The record may be aborted.
+// offsetSince returns the offset of the first record at or after a time, or −1 if no record is that new. The record may be aborted.
 //
 // A leader searches only the first segment that is new enough. It finds nothing if the cleaner has emptied that segment, or if
 // its matches are below the log start offset. So −1 is believed only if the log's largest timestamp agrees.
