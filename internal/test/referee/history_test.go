@@ -120,13 +120,19 @@ func (p *planner) create(topic *topic, partitions int32) {
 		config["cleanup.policy"] = "compact"
 		config["min.compaction.lag.ms"] = "86400000"
 	}
+	if topic.compacted && !topic.cleanedLast {
+		// Kafka's cleaner gives up on a log if the segments that it joins overfill an index. So these roll by time.
+		config["index.interval.bytes"] = "1048576"
+		config["segment.ms"] = "50"
+	}
 	if topic.cleanedAtOnce {
 		config["min.cleanable.dirty.ratio"] = "0.01"
+		config["segment.ms"] = "1"
 	}
 	if topic.startsLarge {
 		config["max.message.bytes"] = strconv.Itoa(largestBatch)
 	}
-	if topic.cleanedLast || topic.cleanedAtOnce || topic.startsLarge {
+	if topic.cleanedLast || topic.startsLarge {
 		config["segment.index.bytes"] = "60"
 		config["index.interval.bytes"] = "1"
 	}

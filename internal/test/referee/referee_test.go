@@ -172,6 +172,7 @@ func (r *run) readAfter(a *act, questions []*question) {
 		r.await(r.t, r.killed.site.served, a)
 	}
 	if a == r.lastAct() && r.original.isKafka {
+		r.requireCleaner()
 		r.requireExpiry()
 		r.requireEmptySegment()
 		r.t.Run("original", func(t *testing.T) { r.ask(t, r.original, r.clients, questions) })

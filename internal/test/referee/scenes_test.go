@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,7 +17,7 @@ import (
 
 // This file has the scenes: the parts of a history that chance would seldom bring about. It also checks that they have happened.
 
-// roll ends the active segment of a log whose indexes are full after five batches.
+// roll ends the active segment of a log that rolls after five batches, or after a millisecond.
 func (p *planner) roll(l *log) {
 	for range 7 {
 		p.produce(plainProducer, l, nil)
@@ -97,6 +98,15 @@ func hasRemovedTombstone(ctx context.Context, client *kgo.Client, l *log) error 
 		return fmt.Errorf("%s: the tombstone is still there, with the delete horizon %v", l, horizon)
 	}
 	return err
+}
+
+// requireCleaner fails if Kafka's cleaner has given up on a log. The readers would find nothing wrong, but see no compaction.
+func (r *run) requireCleaner() {
+	for line := range strings.Lines(string(r.broker.Log())) {
+		if strings.Contains(line, "as uncleanable") {
+			r.t.Fatal(line)
+		}
+	}
 }
 
 // requireExpiry fails unless the broker and the store remove the tombstone.
