@@ -135,7 +135,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	m.known = newKnownNodes(raw, m.root.EmbeddedInode())
 	raw, m.measuring.limits = renumbering{m.known, &m.inodeNumbers}, diskLimits
 	if m.info.Slow() {
-		raw, m.measuring.limits = interrupts{raw}, networkLimits
+		m.measuring.limits = networkLimits
 	}
 	if m.isBucket {
 		raw, m.measuring.limits = newBucketRequests(raw, m.panicked), networkLimits
@@ -143,7 +143,11 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	if m.keepsLocks() {
 		raw = newFileLocks(raw, m.known.inodeNumber)
 	}
-	counted := newRequests(requestFlags{raw, &m.reads, &m.appends, &m.seeks})
+	raw = requestFlags{raw, &m.reads, &m.appends, &m.seeks}
+	if m.info.Slow() {
+		raw = interrupts{raw} // it replaces the channel by which requestFlags knows a request, so it must come first
+	}
+	counted := newRequests(raw)
 	m.registry = newRegistry(m.can.Metrics, counted)
 	m.metrics.registry = m.registry
 	addFusermountToPath()
