@@ -3,6 +3,8 @@ package fs
 import (
 	"sync"
 
+	"klogfs/fs/internal/caller"
+
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
@@ -42,7 +44,7 @@ func (b *bucketRequests) run(cancel <-chan struct{}, in *fuse.InHeader, request 
 		}()
 		done <- request()
 	}()
-	terminated, stop := whenTerminated(cancel, in.Pid)
+	terminated, stop := caller.ID(in.Pid).WhenTerminated(cancel)
 	defer stop()
 	select {
 	case status := <-done:

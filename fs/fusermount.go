@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
@@ -79,7 +78,10 @@ func addFusermountToPath() {
 
 // mountsItself reports whether this process can mount without fusermount3.
 func mountsItself() bool {
-	capabilities, err := strconv.ParseUint(processField("self", "CapEff"), 16, 64)
+	status, _ := os.ReadFile("/proc/self/status") // without it, the scan fails
+	_, effective, _ := strings.Cut(string(status), "\nCapEff:")
+	var capabilities uint64
+	_, err := fmt.Sscanf(effective, "%x", &capabilities)
 	return err == nil && system.MayMount(capabilities)
 }
 

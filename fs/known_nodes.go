@@ -4,6 +4,8 @@ import (
 	"sync"
 	"syscall"
 
+	"klogfs/fs/internal/caller"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
@@ -19,7 +21,7 @@ type knownNodes struct {
 	// expiring is held until the kernel has expired all attributes.
 	expiring sync.Mutex
 	// retries has the threads that have got ESTALE since their last open. The kernel repeats a call only once.
-	retries recentEvents[uint32]
+	retries caller.Events[caller.ID]
 
 	mu    sync.Mutex
 	nodes map[uint64]*knownNode // by the ID in requests
@@ -106,7 +108,7 @@ func (k *knownNodes) inodeNumber(id uint64) uint64 {
 func (k *knownNodes) with(cancel <-chan struct{}, in *fuse.InHeader, request func(use) fuse.Status) (status fuse.Status) {
 	defer func() {
 		if status == fuse.Status(syscall.ESTALE) {
-			k.retries.add(in.Pid)
+			k.retries.Add(caller.ID(in.Pid))
 		}
 	}()
 	u, ok := k.acquire(in.NodeId)
@@ -135,7 +137,7 @@ func (k *knownNodes) find(cancel <-chan struct{}, in *fuse.InHeader, name string
 func (k *knownNodes) open(cancel <-chan struct{}, in *fuse.InHeader, request func() fuse.Status) fuse.Status {
 	return k.with(cancel, in, func(use) fuse.Status {
 		status := request()
-		k.retries.remove(in.Pid)
+		k.retries.Remove(caller.ID(in.Pid))
 		if status == fuse.OK {
 			k.acquire(in.NodeId)
 		}

@@ -1,6 +1,10 @@
 package fs
 
-import "github.com/hanwen/go-fuse/v2/fuse"
+import (
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/fs/internal/caller"
+)
 
 // This file has the requests that the kernel can send for a node that isn't open, and those that close one.
 
@@ -18,7 +22,7 @@ func (k *knownNodes) Mkdir(cancel <-chan struct{}, in *fuse.MkdirIn, name string
 func (k *knownNodes) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
 	return k.with(cancel, &in.InHeader, func(dir use) fuse.Status {
 		status := k.RawFileSystem.Create(cancel, in, name, out)
-		k.retries.remove(in.Pid)
+		k.retries.Remove(caller.ID(in.Pid))
 		if status == fuse.OK {
 			k.add(dir, name, &out.EntryOut, 1)
 		}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/fs/internal/program"
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -55,7 +55,7 @@ type measuredView struct {
 	records
 	format logstore.Format
 	// by is set if only the part is measured that a program jumps over.
-	by program.Program
+	by caller.Program
 }
 
 // records identifies a selection of records.

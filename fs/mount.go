@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/source"
@@ -66,8 +67,7 @@ type Mount struct {
 	opts    Options
 	log     *slog.Logger
 	point   string
-	device  int // distinguishes it from a later mount at the same path
-	mountID int
+	inProc  caller.Mount
 	started time.Time
 	server  *fuse.Server
 	root    *rootNode
@@ -81,10 +81,10 @@ type Mount struct {
 	reads   readFlags
 	appends requestSet
 	seeks   requestSet
-	shown   recentEvents[shownSize]
+	shown   caller.Events[shownSize]
 	late    lateRecords
 	// inheritedNothing saves most searches of hasTwin: a process inherits files only when it starts.
-	inheritedNothing recentEvents[nodeOpener]
+	inheritedNothing caller.Events[nodeOpener]
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
 	// measuring, inodeNumbers and lastOpened are for the attributes of views.
@@ -161,8 +161,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	}
 	mounted, err := mountedAt(point)
 	if mounted != nil {
-		m.device = mounted.Minor
-		m.mountID = mounted.ID
+		m.inProc = caller.Mount{ID: mounted.ID, Device: mounted.Minor}
 	}
 	// The mount exists already. Don't call WaitMount: it opens a file in the mount, and a
 	// process that is killed while it waits for its own answer never ends.
@@ -176,14 +175,14 @@ func (m *Mount) keepsLocks() bool { return m.store.Writable() && !m.info.Slow() 
 // mayWrite reports whether the caller may write to writable files. It decides like the kernel, by
 // owner, group and umask.
 func (m *Mount) mayWrite(ctx context.Context) bool {
-	caller, ok := fuse.FromContext(ctx)
+	user, ok := fuse.FromContext(ctx)
 	mode := writable &^ m.opts.Umask
 	switch {
-	case !m.opts.AllowOther || ok && caller.Uid == 0:
+	case !m.opts.AllowOther || ok && user.Uid == 0:
 		return true
-	case ok && caller.Uid == m.opts.UID:
+	case ok && user.Uid == m.opts.UID:
 		return mode&0o200 != 0
-	case ok && inGroup(caller, m.opts.GID):
+	case ok && inGroup(user, m.opts.GID):
 		return mode&0o020 != 0
 	}
 	return mode&0o002 != 0
@@ -253,7 +252,7 @@ func (m *Mount) Unmount() error { return m.server.Unmount() }
 func (m *Mount) Detach() error {
 	defer m.finishBehind()
 	defer m.late.awaitAll(context.Background())
-	if mounted, err := mountedAt(m.point); err != nil || mounted == nil || mounted.Minor != m.device {
+	if mounted, err := mountedAt(m.point); err != nil || mounted == nil || mounted.Minor != m.inProc.Device {
 		return err
 	}
 	defer m.removed.flush() // Wait may not return before the process exits

@@ -11,6 +11,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/base/usertext"
 )
 
@@ -51,7 +52,7 @@ func (n *commandNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, 
 func (n *commandNode) handle(ctx context.Context, flags uint32) *commandHandle {
 	return &commandHandle{
 		contentHandle: contentHandle{n.content}, n: n, syncsWrites: flags&syscall.O_DSYNC != 0,
-		by: n.newOpenFile(ctx, flags),
+		by: caller.Open(n.descriptor(flags), callerID(ctx), caller.GuessHidden),
 	}
 }
 
@@ -61,12 +62,10 @@ type commandHandle struct {
 	n *commandNode
 	// syncsWrites is set if the kernel sends an Fsync after each write, even in the middle of a line.
 	syncsWrites bool
+	by          *caller.File
 
 	mu   sync.Mutex
-	by   openFile
 	text string // the line so far
-	// authors are those of text.
-	authors processes
 	// cut is set if the beginning of the line was discarded. Its rest must not run.
 	cut bool
 }
@@ -88,15 +87,16 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 		return 0, h.errno(fmt.Errorf("%w: %w", err, syscall.EINVAL))
 	}
 	if h.text == "" {
-		h.authors.clear()
+		h.by.ForgetWorkers()
 	}
-	h.text, h.by.user = text, callerID(ctx)
+	h.text = text
+	h.by.SetUser(callerID(ctx))
 	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
 	if ended {
 		return uint32(len(data)), h.run(ctx)
 	}
-	h.authors.add(h.by.opener)
-	h.authors.add(h.by.user)
+	h.by.Workers.Add(h.by.Opener)
+	h.by.Workers.Add(h.by.User())
 	return uint32(len(data)), 0
 }
 
@@ -111,12 +111,12 @@ func (h *commandHandle) Flush(ctx context.Context) syscall.Errno {
 	if h.text == "" {
 		return 0
 	}
-	complete, err := h.authors.closing(callerID(ctx), func(thread uint32) bool { return !isVisible(thread) || h.by.isLastClose(thread) })
-	if err != nil {
+	state, err := h.by.Close(callerID(ctx))
+	if state == caller.Killed {
 		h.text, h.cut = "", true
-		return h.errno(err)
+		return h.errno(killedWriter(err))
 	}
-	if !complete {
+	if state != caller.LastClose {
 		return 0
 	}
 	return h.run(ctx)

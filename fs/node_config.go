@@ -15,6 +15,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -62,7 +63,7 @@ func (n *configNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.A
 	c := n.content
 	if h, ok := f.(*configHandle); ok {
 		h.mu.Lock()
-		if (!h.appends || h.emptied) && inSameProcess(callerID(ctx), h.by.user) {
+		if (!h.appends || h.emptied) && callerID(ctx).InProcessOf(h.by.User()) {
 			c.data = h.text
 		}
 		h.mu.Unlock()
@@ -127,10 +128,10 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, errno
 	}
 	h := &configHandle{
-		n: n, by: n.newOpenFile(ctx, flags), memory: memoryShare{of: &n.m.memory},
+		n: n, by: caller.Open(n.descriptor(flags), callerID(ctx), caller.GuessUser), memory: memoryShare{of: &n.m.memory},
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0, syncsWrites: flags&syscall.O_DSYNC != 0,
 	}
-	h.authors.add(callerID(ctx))
+	h.by.Workers.Add(callerID(ctx))
 	if !h.appends && !h.emptied {
 		h.text = slices.Clip(n.data)
 	}
@@ -143,11 +144,10 @@ type configHandle struct {
 	appends bool
 	// syncsWrites is set if the kernel sends an Fsync after each write, even in the middle of a line.
 	syncsWrites bool
+	by          *caller.File
 
-	mu      sync.Mutex
-	by      openFile
-	authors processes
-	memory  memoryShare
+	mu     sync.Mutex
+	memory memoryShare
 	// text is the content of the file, or what was appended. Its bytes never change.
 	text    []byte
 	changed bool
@@ -161,7 +161,7 @@ type configHandle struct {
 func (h *configHandle) truncate(ctx context.Context, size uint64) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.authors.add(callerID(ctx))
+	h.by.Workers.Add(callerID(ctx))
 	switch {
 	case size == 0:
 		h.text, h.emptied = nil, true
@@ -191,8 +191,9 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	const maxSize = 1 << 20
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tried, h.by.user = true, callerID(ctx)
-	h.authors.add(callerID(ctx))
+	h.tried = true
+	h.by.SetUser(callerID(ctx))
+	h.by.Workers.Add(callerID(ctx))
 	if h.n.of.deleted() {
 		return 0, syscall.ESTALE
 	}
@@ -239,12 +240,12 @@ func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	if !h.changed && !onlyEmptied {
 		return 0
 	}
-	complete, err := h.authors.closing(callerID(ctx), h.by.isLastClose)
-	if err != nil {
+	state, err := h.by.Close(callerID(ctx))
+	if state == caller.Killed {
 		h.abandon()
-		return h.n.errno(err)
+		return h.n.errno(killedWriter(err))
 	}
-	if !complete {
+	if state != caller.LastClose {
 		return 0
 	}
 	if !onlyEmptied {

@@ -12,6 +12,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/caller"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -90,7 +91,7 @@ func (h *followHandle) read(ctx context.Context, size int) ([]byte, Buffer, erro
 			j.cancel()
 			select {
 			case <-j.done: // it was only waiting for records
-			case <-time.After(signalInterval):
+			case <-time.After(caller.SignalInterval):
 				h.putBack(j)
 				return nil, nil, ctx.Err()
 			}
@@ -129,7 +130,7 @@ func (h *followHandle) putBack(j *job[reply]) {
 
 // Release closes the file.
 func (h *followHandle) Release(context.Context) syscall.Errno {
-	disk.WaitAtMost(signalInterval, func() { // a read that waits for a bucket must not hold up the end of the mount
+	disk.WaitAtMost(caller.SignalInterval, func() { // a read that waits for a bucket must not hold up the end of the mount
 		for _, j := range h.late {
 			j.cancel()
 			<-j.done // no program waits for Release, and the follower must be idle when it is closed

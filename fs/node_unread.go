@@ -1,6 +1,7 @@
 package fs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -10,7 +11,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/program"
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
@@ -79,10 +80,8 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return n.viewNode.Open(ctx, flags)
 	}
 	opener := callerID(ctx)
-	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: *n.openFile(), opener: processOf(opener), duckDB: program.DuckDBIn(opener)}
-	h.by.opener, h.by.user = opener, opener
-	h.by.process = h.opener
-	h.isRclone = program.Of(opener).Name == "rclone"
+	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: caller.Open(*n.inProc(), opener, caller.GuessUser), duckDB: opener.DuckDB()}
+	h.isRclone = opener.Program().Name == "rclone"
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
 
@@ -96,14 +95,11 @@ type unreadHandle struct {
 	*viewHandle
 	file  *unreadNode
 	group GroupReader
+	by    *caller.File
 
 	mu sync.Mutex
-	by openFile
-	// consumers may be working on what was read. opener is the process that opened the file.
-	consumers processes
-	opener    uint32
 	// duckDB tells whether DuckDB reads the file. The first read turns HasDuckDB into one of the other values.
-	duckDB program.DuckDB
+	duckDB caller.DuckDB
 	// isRclone is set for rclone. It reads a file again for its checksum, and would discard a good copy.
 	isRclone bool
 	// killed is set when a signal has ended a consumer. Then the file never commits: later readers begin after
@@ -118,35 +114,40 @@ func (h *unreadHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.R
 	return h.viewHandle.Read(ctx, dest, off)
 }
 
-func (h *unreadHandle) noteReader(thread uint32) {
+func (h *unreadHandle) noteReader(thread caller.ID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.by.user = thread
-	h.consumers.addWithAncestors(thread, h.opener)
-	if h.duckDB != program.HasDuckDB {
+	h.by.SetUser(thread)
+	h.by.Workers.AddWithAncestors(thread, h.by.Process) // in `{ cat > batch; work batch; } < values`, the shell works on what cat has read
+	if h.duckDB != caller.HasDuckDB {
 		return
 	}
-	h.duckDB = program.NoDuckDB
+	h.duckDB = caller.NoDuckDB
 	// A child that has inherited the file is no DuckDB: that opens its files itself.
-	if processOf(thread) == h.opener && program.ReadsLikeDuckDB(thread, h.by.hasNumber) {
-		h.duckDB = program.IsDuckDB
+	if thread.Process() == h.by.Process && thread.ReadsLikeDuckDB(&h.by.Descriptor) {
+		h.duckDB = caller.IsDuckDB
 	}
 }
 
 // Flush is called at each close(2). It commits what was read to the end, unless a process that
 // may still be working on the records has the file open.
 func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
-	thread := callerID(ctx)
-	h.mu.Lock()
-	if h.killed == nil {
-		h.killed = h.consumers.killedAtClose(thread)
+	if !h.group.Pending() {
+		h.noteKill(h.by.KilledWorker(callerID(ctx)))
+		return 0
 	}
-	by := h.by
-	h.mu.Unlock()
-	if !h.group.Pending() || !by.isLastClose(thread) {
+	state, cause := h.by.Close(callerID(ctx))
+	h.noteKill(cause)
+	if state == caller.StillOpen || state == caller.Hidden {
 		return 0
 	}
 	return h.commit(ctx)
+}
+
+func (h *unreadHandle) noteKill(cause error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.killed = cmp.Or(h.killed, cause)
 }
 
 // Release closes the view. It commits what no Flush has committed.
@@ -165,16 +166,14 @@ func (h *unreadHandle) commit(ctx context.Context) syscall.Errno {
 
 // isConsumed reports whether the records that were read count as consumed. If they don't, it warns once.
 func (h *unreadHandle) isConsumed() bool {
+	h.noteKill(h.by.Workers.Killed())
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.killed == nil {
-		h.killed = h.consumers.anyKilled()
-	}
 	var reason string
 	switch {
 	case h.killed != nil:
 		reason = h.killed.Error() + ", so the next reader gets the same records"
-	case h.duckDB == program.IsDuckDB:
+	case h.duckDB == caller.IsDuckDB:
 		reason = "DuckDB reads a file twice, and may return only some rows; query " + h.file.advice()
 	case h.isRclone:
 		reason = "rclone reads a file twice; copy " + h.file.advice()

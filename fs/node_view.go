@@ -11,7 +11,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/program"
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 )
@@ -53,13 +53,13 @@ func (m *Mount) newView(p Partition, k kind, name string, f logstore.Format, onl
 
 // Getattr returns the attributes, with the size and the inode number that suit the caller.
 func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	caller := program.Of(callerID(ctx))
-	size, err := n.announceTo(ctx, caller)
+	program := callerID(ctx).Program()
+	size, err := n.announceTo(ctx, program)
 	if err == nil && !size.exact {
-		size.bytes, err = n.sizeFor(ctx, caller, size)
+		size.bytes, err = n.sizeFor(ctx, program, size)
 	}
 	if err == nil {
-		err = n.renumber(ctx, caller, size.text, out)
+		err = n.renumber(ctx, program, size.text, out)
 	}
 	return n.attr(&out.Attr, size.bytes, err)
 }
@@ -75,9 +75,9 @@ func (n *viewNode) attr(a *fuse.Attr, size int64, err error) syscall.Errno {
 	return 0
 }
 
-// openFile returns what finds the view among the descriptors of a process.
-func (n *viewNode) openFile() *openFile {
-	return &openFile{m: n.m, ino: n.number.id(0).Ino, shownIno: &n.shownIno, mode: syscall.O_RDONLY}
+// inProc returns what the view's descriptors look like in /proc.
+func (n *viewNode) inProc() *caller.Descriptor {
+	return &caller.Descriptor{Mount: n.m.inProc, Ino: n.number.id(0).Ino, ShownIno: &n.shownIno, Mode: syscall.O_RDONLY}
 }
 
 // Open opens the view.

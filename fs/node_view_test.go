@@ -4,15 +4,13 @@ import (
 	"context"
 	"io/fs"
 	"os"
-	"os/exec"
-	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
@@ -77,8 +75,8 @@ func TestSignalsToReaders(t *testing.T) {
 		takes  time.Duration
 		want   syscall.Errno
 	}{
-		"a child has ended":    {signaled, os.Getpid(), 3 * signalInterval, 0},
-		"SIGTERM":              {signaled, terminated(t), time.Minute, syscall.EINTR},
+		"a child has ended":    {signaled, os.Getpid(), 3 * caller.SignalInterval, 0},
+		"SIGTERM":              {signaled, fixture.Terminated(t), time.Minute, syscall.EINTR},
 		"an invisible process": {signaled, 0, time.Minute, syscall.EINTR},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -119,30 +117,8 @@ func TestStatLeavesWaitForSchema(t *testing.T) {
 	close(signaled)
 	n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}, format: logstore.FormatDecoded}
 	h := n.opened(stuckReader{found: t.Context().Done()})
-	ctx := &fuse.Context{Cancel: signaled, Caller: fuse.Caller{Pid: uint32(terminated(t))}}
+	ctx := &fuse.Context{Cancel: signaled, Caller: fuse.Caller{Pid: uint32(fixture.Terminated(t))}}
 	if errno := n.Getattr(ctx, h, &fuse.AttrOut{}); errno != syscall.EINTR {
 		t.Errorf("stat: %v", errno)
 	}
-}
-
-// terminated returns the ID of a process with a pending SIGTERM that can't end yet.
-func terminated(t *testing.T) int {
-	t.Helper()
-	cmd := exec.Command("sleep", "60")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed
-	})
-	id := strconv.Itoa(cmd.Process.Pid)
-	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	fixture.Eventually(t, func() bool { return strings.HasPrefix(processField(id, "State"), "T") })
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	return cmd.Process.Pid
 }

@@ -97,7 +97,7 @@ func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.At
 		h.soughtEnd.Store(true)
 		setSize(&out.Attr, h.size.Load())
 	}
-	n.m.shown.add(shownSize{n.id.Ino, processOf(callerID(ctx)), int64(out.Size)})
+	n.m.shown.Add(shownSize{n.id.Ino, callerID(ctx).Process(), int64(out.Size)})
 	return 0
 }
 
@@ -125,7 +125,7 @@ func (n *writeNode) truncate(ctx context.Context, f gofs.FileHandle, size int64)
 	if ok && h.value != nil {
 		return h.truncateValue(ctx, size)
 	}
-	if ok && h.by.mode == syscall.O_RDWR && h.size.Load() == 0 { // dd seek=N truncates to where it begins
+	if ok && h.by.Mode == syscall.O_RDWR && h.size.Load() == 0 { // dd seek=N truncates to where it begins
 		return 0
 	}
 	if ok && size == 0 {
@@ -162,8 +162,8 @@ func (n *writeNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, ui
 	}
 	n.m.late.await(ctx, n.to, releaseWait)
 	h := n.handle(ctx, flags)
-	h.sharesItsNode = h.hasTwin()
-	if h.sharesItsNode && !n.m.isRetry(ctx) {
+	h.by.SharesNode = h.hasTwin()
+	if h.by.SharesNode && !n.m.isRetry(ctx) {
 		n.m.writing.leaveNode(h)
 		n.m.writing.remove(h)
 		return nil, 0, syscall.ESTALE

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/fs/internal/caller"
+
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
@@ -22,7 +24,7 @@ type recentWriters struct {
 
 type writer struct {
 	ino    uint64
-	thread uint32
+	thread caller.ID
 }
 
 type recentWrite struct {
@@ -71,7 +73,7 @@ func (w *recentWriters) copyOf(ctx context.Context, ino uint64) (recentWrite, bo
 }
 
 func (w *recentWriters) newest(ctx context.Context, ino uint64) (last recentWrite) {
-	threads := threadsOf(callerID(ctx))
+	threads := callerID(ctx).Threads()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, thread := range threads {

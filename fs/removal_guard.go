@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/fs/internal/caller"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
 
@@ -24,22 +26,22 @@ var (
 )
 
 // removalGuard knows when processes were last refused a removal. The zero value is ready to use.
-type removalGuard struct{ refused recentEvents[uint32] }
+type removalGuard struct{ refused caller.Events[caller.ID] }
 
 // remover returns the caller's process. Callers that klogfs can't see count as one, 0.
-func remover(ctx context.Context) uint32 {
+func remover(ctx context.Context) caller.ID {
 	thread := callerID(ctx)
-	if !isVisible(thread) {
+	if !thread.IsVisible() {
 		return 0
 	}
-	return processOf(thread)
+	return thread.Process()
 }
 
-func (g *removalGuard) note(ctx context.Context) { g.refused.add(remover(ctx)) }
+func (g *removalGuard) note(ctx context.Context) { g.refused.Add(remover(ctx)) }
 
 // applies reports whether the caller was refused a removal a moment ago.
 func (g *removalGuard) applies(ctx context.Context) bool {
-	return !g.refused.isEmpty() && time.Since(g.refused.at(remover(ctx))) < guardTime
+	return !g.refused.IsEmpty() && g.refused.Within(guardTime, remover(ctx))
 }
 
 // hold keeps the guard from ending while a walk waits for klogfs, as it does for the keys of a large topic. The caller must

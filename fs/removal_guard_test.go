@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"klogfs/fs/internal/caller"
+
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
@@ -67,7 +69,7 @@ func TestGuardOutlastsSlowListing(t *testing.T) {
 func TestGuardIsForAProcess(t *testing.T) {
 	const hidden, otherHidden = 0, math.MaxInt32
 	n := guardedDir(os.Getpid())
-	for _, thread := range threadsOf(uint32(os.Getpid())) {
+	for _, thread := range caller.ID(os.Getpid()).Threads() {
 		checkRefused(t, n, int(thread), true)
 	}
 	checkRefused(t, n, os.Getppid(), false)

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 
+	"klogfs/fs/internal/caller"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
 
@@ -19,7 +21,7 @@ type versions struct {
 	readers map[gofs.StableAttr]int
 	// writers are threads that are about to truncate a file while others read it. They get
 	// another node, because the kernel would also truncate what readers have mapped.
-	writers map[uint32]bool
+	writers map[caller.ID]bool
 	// truncations counts the nodes that writers got.
 	truncations uint64
 	// lookups counts the nodes that unique has returned.
@@ -64,7 +66,7 @@ func (v *versions) read(id gofs.StableAttr) (done func()) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.readers == nil {
-		v.readers, v.writers = map[gofs.StableAttr]int{}, map[uint32]bool{}
+		v.readers, v.writers = map[gofs.StableAttr]int{}, map[caller.ID]bool{}
 	}
 	v.readers[id]++
 	return func() {

@@ -9,7 +9,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/program"
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/source"
 	"klogfs/logstore/format"
@@ -42,9 +42,9 @@ func (v viewNumber) id(numbering uint64) gofs.StableAttr {
 // renumber sets the inode number for the numbering of a text. Programs that stream save no positions, and keep the
 // number of the node. Otherwise tail -F would print all records again after each deletion, and cp would refuse a
 // file that changes between its stat and its open.
-func (n *viewNode) renumber(request context.Context, caller program.Program, text any, out *fuse.AttrOut) error {
+func (n *viewNode) renumber(request context.Context, program caller.Program, text any, out *fuse.AttrOut) error {
 	numbered, ok := text.(source.NumberedText)
-	if !ok || caller.Use != program.Unknown && caller.Use != program.Lists {
+	if !ok || program.Use != caller.Unknown && program.Use != caller.Lists {
 		return nil
 	}
 	numbering, err := awaitText(request, n, numbered.Numbering)

@@ -2,15 +2,12 @@ package fs
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"path"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/program"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
@@ -54,11 +51,10 @@ func (n *node) inputOfTail(ctx context.Context, v *viewNode) *viewNode {
 		return nil
 	}
 	file, ok := child.Operations().(viewFile)
-	if !ok || file.view().reader() == nil || file.view().p.ID() != v.p.ID() || program.Of(callerID(ctx)).Name != "tail" {
+	if !ok || file.view().reader() == nil || file.view().p.ID() != v.p.ID() || callerID(ctx).Program().Name != "tail" {
 		return nil
 	}
-	input, _ := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/0", callerID(ctx))) // without it, no number matches
-	if !file.view().openFile().hasNumber(procField(input, "ino")) {
+	if !file.view().inProc().IsInputOf(callerID(ctx)) {
 		return nil
 	}
 	return file.view()

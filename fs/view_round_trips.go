@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/fs/internal/program"
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 )
 
@@ -45,7 +45,7 @@ func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
 }
 
 // announceTo is like announce, for the stat of a program. It saves a round trip where it can.
-func (n *viewNode) announceTo(request context.Context, caller program.Program) (announced, error) {
+func (n *viewNode) announceTo(request context.Context, program caller.Program) (announced, error) {
 	if !n.m.sizesTakeRoundTrips() || n.reader() != nil {
 		return n.announce(request)
 	}
@@ -59,7 +59,7 @@ func (n *viewNode) announceTo(request context.Context, caller program.Program) (
 	if size, ok := n.justOpened(callerID(request)); ok {
 		return size, nil
 	}
-	if use, err := n.useOf(request, caller, nil); err == nil && use == program.Lists {
+	if use, err := n.useOf(request, program, nil); err == nil && use == caller.Lists {
 		text := n.p.Select(n.format, n.only)
 		if bytes, ok := n.m.can.ListedSize(request, text); ok {
 			return announced{bytes: bytes, text: text}, nil
@@ -76,11 +76,11 @@ type openedText struct {
 	n      *viewNode
 	text   source.Text
 	size   announced
-	thread uint32
+	thread caller.ID
 }
 
 // justOpened returns the size with which a thread has just opened the same view, as its fstat would.
-func (n *viewNode) justOpened(thread uint32) (announced, bool) {
+func (n *viewNode) justOpened(thread caller.ID) (announced, bool) {
 	found, _ := n.m.lastOpened.Load(thread)
 	last, ok := found.(*openedText)
 	if !ok || thread == 0 || last.n.name != n.name || last.n.only != n.only || !n.m.can.IsJustAnnounced(last.text) {

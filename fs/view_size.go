@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/fs/internal/program"
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore/textfile"
@@ -72,13 +72,13 @@ func awaitText[T any](request context.Context, n *viewNode, f func(context.Conte
 // { head -n 1; wc -c; } < values.
 type told struct {
 	// fromEnd are the processes that count positions from the end of the estimate.
-	fromEnd []uint32
+	fromEnd []caller.ID
 	// misled is set if a program that may compute with the size has got the estimate, and measured if it has got the length.
 	misled, measured bool
 }
 
 // sizeFor returns the size for a program, if the announced one is an estimate.
-func (n *viewNode) sizeFor(request context.Context, caller program.Program, estimate announced) (int64, error) {
+func (n *viewNode) sizeFor(request context.Context, program caller.Program, estimate announced) (int64, error) {
 	thread := callerID(request)
 	text, ok := estimate.text.(source.MeasurableText)
 	if !ok || n.upperHalf(thread) == textfile.FromEnd {
@@ -88,12 +88,12 @@ func (n *viewNode) sizeFor(request context.Context, caller program.Program, esti
 	if r == nil || !n.isOpenIn(thread) { // lsof looks at the files of others
 		r, tell = nil, func(func(*told)) {}
 	}
-	use, err := n.useOf(request, caller, r)
+	use, err := n.useOf(request, program, r)
 	if err != nil {
 		return 0, err
 	}
-	if use == program.Unknown || use == program.NeedsSize {
-		size, err := n.measure(request, caller.Name, text, n.m.limitFor(use, r != nil))
+	if use == caller.Unknown || use == caller.NeedsSize {
+		size, err := n.measure(request, program.Name, text, n.m.limitFor(use, r != nil))
 		if err == nil {
 			tell(func(t *told) { t.misled, t.measured = false, true })
 		}
@@ -102,66 +102,66 @@ func (n *viewNode) sizeFor(request context.Context, caller program.Program, esti
 		}
 	}
 	switch {
-	case use == program.Tails, use == program.Unknown && caller.Name == "": // it may be a tail in a container
-		process := processOf(thread)
+	case use == caller.Tails, use == caller.Unknown && program.Name == "": // it may be a tail in a container
+		process := thread.Process()
 		tell(func(t *told) { t.fromEnd = append(t.fromEnd, process) })
-	case use == program.Unknown:
+	case use == caller.Unknown:
 		tell(func(t *told) { t.misled = true })
 	}
 	return estimate.bytes, nil
 }
 
 // isOpenIn reports whether a thread has the view open. It returns true if klogfs can't see the thread's files.
-func (n *viewNode) isOpenIn(thread uint32) bool {
-	open, err := n.openFile().isOpenIn(thread)
-	return open || err != nil || !isVisible(thread)
+func (n *viewNode) isOpenIn(thread caller.ID) bool {
+	open, err := n.inProc().IsOpenIn(thread)
+	return open || err != nil || !thread.IsVisible()
 }
 
 // useOf returns what a program does with the size. r is nil unless it has the file open.
-func (n *viewNode) useOf(request context.Context, caller program.Program, r source.EstimatingReader) (program.Use, error) {
-	use, names := caller.Use, n.m.opts.EstimateFor
-	if use == program.Lists && r != nil { // such as sysseek of zsh
-		use = program.Unknown
+func (n *viewNode) useOf(request context.Context, program caller.Program, r source.EstimatingReader) (caller.Use, error) {
+	use, names := program.Use, n.m.opts.EstimateFor
+	if use == caller.Lists && r != nil { // such as sysseek of zsh
+		use = caller.Unknown
 	}
 	switch {
-	case n.m.opts.AllowOther && program.ChecksAccess(callerID(request)):
-		return program.Lists, nil
+	case n.m.opts.AllowOther && callerID(request).ChecksAccess():
+		return caller.Lists, nil
 	case n.m.opts.ExactSizes:
-		return program.NeedsSize, nil
-	case use == program.Unknown && (slices.Contains(names, estimateForAll) || slices.Contains(names, caller.Name)):
-		use = program.Tails
-	case use != program.NeedsSize && slices.Contains(names, estimateForNone) && !slices.Contains(names, caller.Name):
-		use = program.Unknown
+		return caller.NeedsSize, nil
+	case use == caller.Unknown && (slices.Contains(names, estimateForAll) || slices.Contains(names, program.Name)):
+		use = caller.Tails
+	case use != caller.NeedsSize && slices.Contains(names, estimateForNone) && !slices.Contains(names, program.Name):
+		use = caller.Unknown
 	}
-	if r == nil || use != program.Tails && use != program.Streams {
+	if r == nil || use != caller.Tails && use != caller.Streams {
 		return use, nil
 	}
 	n.mu.Lock()
 	measured := n.told.measured
 	n.mu.Unlock()
 	if measured { // the size must not jump back
-		return program.NeedsSize, nil
+		return caller.NeedsSize, nil
 	}
-	if within, err := n.reaches(request, caller, r); !within {
-		return program.NeedsSize, err
+	if within, err := n.reaches(request, program, r); !within {
+		return caller.NeedsSize, err
 	}
 	return use, nil
 }
 
 // reaches reports whether the text is as long as a program's jump. It measures only what the program passes anyway.
-func (n *viewNode) reaches(request context.Context, caller program.Program, r source.EstimatingReader) (bool, error) {
-	if caller.Reach == 0 {
+func (n *viewNode) reaches(request context.Context, program caller.Program, r source.EstimatingReader) (bool, error) {
+	if program.Reach == 0 {
 		return true, nil
 	}
-	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format, by: caller}
-	wanted := tree.Measurement{File: n.name, Program: caller.Name, LogBytes: caller.Reach}
+	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format, by: program}
+	wanted := tree.Measurement{File: n.name, Program: program.Name, LogBytes: program.Reach}
 	return awaitMeasurement(request, n, view, wanted, limit{bytes: math.MaxInt64}, func(ctx context.Context) (bool, error) {
-		if caller.Use == program.Tails {
-			return r.HasTail(ctx, caller.Reach)
+		if program.Use == caller.Tails {
+			return r.HasTail(ctx, program.Reach)
 		}
 		text := r.Text().Open()
 		defer text.Close()
-		b, err := text.ReadContext(ctx, caller.Reach, 1)
+		b, err := text.ReadContext(ctx, program.Reach, 1)
 		if err != nil {
 			return batch.IsCorruption(err), err
 		}
@@ -171,9 +171,9 @@ func (n *viewNode) reaches(request context.Context, caller program.Program, r so
 }
 
 // limitFor returns how much a program may cost.
-func (m *Mount) limitFor(use program.Use, open bool) limit {
+func (m *Mount) limitFor(use caller.Use, open bool) limit {
 	switch {
-	case use == program.NeedsSize:
+	case use == caller.NeedsSize:
 		return limit{bytes: math.MaxInt64}
 	case open:
 		return limit{bytes: m.measuring.limits.open}
@@ -191,12 +191,12 @@ func (n *viewNode) tell(change func(*told)) {
 }
 
 // upperHalf returns what the positions in the upper half of an estimate mean for a thread.
-func (n *viewNode) upperHalf(thread uint32) textfile.UpperHalf {
+func (n *viewNode) upperHalf(thread caller.ID) textfile.UpperHalf {
 	n.mu.Lock()
 	t := n.told
 	n.mu.Unlock()
 	switch {
-	case len(t.fromEnd) > 0 && (slices.Contains(t.fromEnd, thread) || slices.Contains(t.fromEnd, processOf(thread))):
+	case len(t.fromEnd) > 0 && (slices.Contains(t.fromEnd, thread) || slices.Contains(t.fromEnd, thread.Process())):
 		return textfile.FromEnd
 	case t.misled:
 		return textfile.Refused

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"syscall"
 
-	"klogfs/logstore/produce"
+	"klogfs/fs/internal/caller"
 )
 
 // Flush is called at each close(2). It finishes the record, unless a process that may continue to
@@ -15,84 +15,37 @@ func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 	h.noteWriter(ctx)
 	defer h.awaitWarnings(ctx)
 	thread := callerID(ctx)
-	if cause := h.authors.killedAtClose(thread); cause != nil {
+	if h.writes.Load() == 0 {
+		return h.finish(ctx, func() bool { return h.endsRecord(thread) })
+	}
+	if cause := h.by.KilledWorker(thread); cause != nil { // another writer still has the file open
 		h.mu.Lock()
 		h.discard(cause)
 		h.mu.Unlock()
 	}
-	if h.writes.Load() > 0 { // a writer still has the file open
-		return h.awaitBehind(ctx, "append at close")
-	}
-	return h.finish(ctx, func() bool { return h.endsRecord(thread) })
+	return h.awaitBehind(ctx, "append at close")
 }
 
 // endsRecord reports whether a close by a thread ends a record. The caller must hold mu.
-func (h *writeHandle) endsRecord(thread uint32) bool {
+func (h *writeHandle) endsRecord(thread caller.ID) bool {
 	if h.isEmptyValue() && h.emptyErr == nil {
-		h.emptyErr = killed(thread) // it may be the process that was about to write
+		h.emptyErr = thread.Killed() // it may be the process that was about to write
 	}
 	if h.value != nil && h.wrote {
 		h.replaceEmptyBlobs(h.isNestedIn)
 	}
-	if !h.w.Pending() {
-		h.expectEmptyValue(thread)
+	if !h.w.Pending() && !h.isEmptyValue() {
 		return false
 	}
-	isLast := h.isLastClose(thread)
-	isAuthor := h.authors.has(thread)
-	isShell := thread == h.by.opener || h.shells.has(thread)
-	if !isLast && isAuthor {
-		h.noteShells(thread)
-	}
-	if !isLast && (!isShell || h.by.isOpenInUser()) {
-		return false
-	}
-	if isAuthor && h.authors.count() == 1 { // Flush has looked at it
-		return isLast
-	}
-	cause := h.authors.anyKilled()
-	if cause == nil && !isAuthor {
-		cause = cmp.Or(killed(h.by.opener), h.shells.anyKilled())
-	}
-	if cause != nil {
+	state, cause := h.by.Close(thread)
+	if state == caller.Killed {
 		h.discard(cause)
 	}
-	return isLast && cause == nil
-}
-
-// isLastClose reports whether a close by a thread counts as the last one. If klogfs can't see that, a line waits for
-// Release. Other records end, because this is the last chance to return an error. The caller must hold mu.
-func (h *writeHandle) isLastClose(thread uint32) bool {
-	kind := h.by.classifyClose(thread)
-	if kind == stillOpen && h.sharesItsNode {
-		h.n.m.late.add(h)
-	}
-	if kind == lastClose || kind == stillOpen {
-		return kind == lastClose
-	}
-	if _, hasLines := h.w.(*produce.LineWriter); hasLines {
+	if state == caller.Hidden || state == caller.LastClose && !h.w.Pending() { // only Release stores an empty value
 		h.n.m.late.add(h)
 		return false
 	}
-	isOnlyAuthor := h.authors.count() == 1 && h.authors.has(thread) // the thread that wrote may have ended
-	return kind == hiddenProcess || isOnlyAuthor || inSameProcess(thread, h.by.user)
-}
-
-// expectEmptyValue keeps the next writer and an unmount from overtaking an empty value, which only Release stores.
-// The caller must hold mu.
-func (h *writeHandle) expectEmptyValue(thread uint32) {
-	if h.isEmptyValue() && h.by.classifyClose(thread) != stillOpen {
-		h.n.m.late.add(h)
-	}
-}
-
-// noteShells remembers the ancestors of an author, up to the opener. In `timeout 5 script > write.blob`, the signal may
-// find the script between two commands.
-func (h *writeHandle) noteShells(author uint32) {
-	process := processOf(author)
-	if process != h.by.process {
-		h.shells.addWithAncestors(parentOf(process), h.by.process)
-	}
+	return state == caller.LastClose
 }
 
 type discarder interface{ Discard(cause error) error }
@@ -139,7 +92,7 @@ func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno
 	if ends {
 		h.request = ctx
 		err = h.w.FlushContext(ctx)
-		h.forgetAuthors()
+		h.by.ForgetWorkers()
 		h.closeErrno = toErrno(err)
 	}
 	lost := h.closeErrno

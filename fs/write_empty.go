@@ -1,13 +1,11 @@
 package fs
 
-import "klogfs/fs/internal/program"
-
 // A program may truncate write.blob, and then open it again to write. That means one record, and no empty one besides.
 // All other open files are records of their own.
 
 // isNestedIn reports whether the same thread has opened another file, and not closed it yet, as the cp of uutils does.
 func (h *writeHandle) isNestedIn(o *writeHandle) bool {
-	return o.by.opener == h.by.opener && !o.idle.Load()
+	return o.by.Opener == h.by.Opener && !o.idle.Load()
 }
 
 // isOnNodeOf reports whether another file has the same node, as after an open of /dev/stdout.
@@ -17,7 +15,7 @@ func (h *writeHandle) isOnNodeOf(o *writeHandle) bool { return o.n == h.n }
 func (h *writeHandle) replaceEmptyBlobs(matches func(*writeHandle) bool) {
 	for _, o := range h.n.m.writing.openedBefore(h) {
 		if matches(o) && o.size.Load() == 0 && o.replacedBy.Load() == nil {
-			name := program.Of(h.by.opener).Name
+			name := h.by.Opener.Program().Name
 			o.replacedBy.Store(&name)
 		}
 	}
@@ -41,7 +39,7 @@ func (w *writeHandles) openedBefore(h *writeHandle) (earlier []*writeHandle) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for o := range h.file.open {
-		if h.by.process != 0 && o.by.process == h.by.process && o.openedAt < h.openedAt {
+		if h.by.Process != 0 && o.by.Process == h.by.Process && o.openedAt < h.openedAt {
 			earlier = append(earlier, o)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/program"
+	"klogfs/fs/internal/caller"
 )
 
 // A guest is a user who copies to a file of the mount's owner. The kernel lets only a file's owner set its times, and
@@ -25,18 +25,18 @@ func (m *Mount) hasGuests() bool {
 
 // otherWriter returns the caller, unless it may set times already, or may not write.
 func (m *Mount) otherWriter(ctx context.Context) *fuse.Caller {
-	caller, ok := fuse.FromContext(ctx)
-	if !ok || !m.hasGuests() || caller.Uid == 0 || caller.Uid == m.opts.UID || !m.mayWrite(ctx) {
+	user, ok := fuse.FromContext(ctx)
+	if !ok || !m.hasGuests() || user.Uid == 0 || user.Uid == m.opts.UID || !m.mayWrite(ctx) {
 		return nil
 	}
-	return caller
+	return user
 }
 
 // admitGuest reports whether a caller that opens a file has become a guest, so that it must look up the name again.
 // Shells and programs that append set no times. They keep the shared node, on which flock(2) locks out all users.
 func (m *Mount) admitGuest(ctx context.Context, file gofs.StableAttr, flags uint32) bool {
-	caller := m.otherWriter(ctx)
-	if caller == nil || flags&syscall.O_APPEND != 0 || program.Of(caller.Pid).Use == program.Lists {
+	user := m.otherWriter(ctx)
+	if user == nil || flags&syscall.O_APPEND != 0 || callerID(ctx).Program().Use == caller.Lists {
 		return false
 	}
 	known := m.guests.has(ctx, file.Ino)
@@ -46,11 +46,11 @@ func (m *Mount) admitGuest(ctx context.Context, file gofs.StableAttr, flags uint
 
 // guestOf returns the guest for a lookup, or nil.
 func (m *Mount) guestOf(ctx context.Context, file gofs.StableAttr) *guest {
-	caller := m.otherWriter(ctx)
-	if caller == nil || !m.guests.has(ctx, file.Ino) {
+	user := m.otherWriter(ctx)
+	if user == nil || !m.guests.has(ctx, file.Ino) {
 		return nil
 	}
-	return &guest{caller.Uid, inGroup(caller, m.opts.GID)}
+	return &guest{user.Uid, inGroup(user, m.opts.GID)}
 }
 
 // identify returns the identity of the guest's node for a file.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore"
@@ -31,22 +32,16 @@ type writeHandle struct {
 	soughtEnd atomic.Bool
 	// idle is set if a descriptor was closed since the last write, and no record is unfinished.
 	idle atomic.Bool
-	// sharesItsNode is set if the opener has another open file that looks the same in /proc.
-	sharesItsNode bool
-	late          lateRelease
+	by   *caller.File
+	late lateRelease
 	// behind is nil unless writes return before their lines are stored.
-	behind *writeBehind
-	// authors have written the unfinished record.
-	authors processes
-	// shells have started those authors that have closed the file. They may have more commands for the record.
-	shells   processes
+	behind   *writeBehind
 	failures failures
 	// look compares lines with the topic's records. It is nil for other writers.
 	look *recent.Look
 
 	mu sync.Mutex
 	memoryShare
-	by openFile
 	// request is the context of the last request that has used w.
 	request context.Context
 	w       Writer
@@ -73,13 +68,18 @@ type writeHandle struct {
 
 func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	h := &writeHandle{
-		n: n, by: n.newOpenFile(ctx, flags), w: n.open(), sync: flags&(syscall.O_DSYNC|syscall.O_SYNC) != 0,
+		n: n, w: n.open(), sync: flags&(syscall.O_DSYNC|syscall.O_SYNC) != 0,
 		emptied: flags&syscall.O_TRUNC != 0,
 	}
 	h.appends.Store(flags&syscall.O_APPEND != 0)
 	h.memoryShare = memoryShare{of: &n.m.memory, unlimited: true}
 	h.value, _ = h.w.(ValueWriter)
-	h.by.hasOwnNode = true
+	guess := caller.GuessHidden
+	if _, hasLines := h.w.(*produce.LineWriter); hasLines {
+		guess = caller.GuessNever
+	}
+	h.by = caller.Open(n.descriptor(flags), callerID(ctx), guess)
+	h.by.HasOwnNode = true
 	if key, ok := h.w.(*keyWriter); ok {
 		key.h = h
 		key.replaces = h.emptied
@@ -104,10 +104,10 @@ func (h *writeHandle) Warn(line int64, message, detail string) {
 
 // Predecessors tells the writer how many processes have written the last line, or 0 if the caller is one of them.
 func (h *writeHandle) Predecessors() int {
-	if h.authors.has(h.by.user) {
+	if h.by.Workers.Has(h.by.User()) {
 		return 0
 	}
-	return h.authors.count()
+	return h.by.Workers.Count()
 }
 
 // Write produces what is written.
@@ -120,7 +120,7 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	h.writes.Add(1)
 	defer h.writes.Add(-1)
 	h.mu.Lock()
-	h.by.user = callerID(ctx)
+	h.by.SetUser(callerID(ctx))
 	h.request = ctx
 	h.wrote = true
 	h.closeErrno = 0
@@ -128,10 +128,10 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	continues := h.w.Pending()
 	n, err := h.write(ctx, data, off)
 	if hasNewline := h.value == nil && bytes.IndexByte(data, '\n') >= 0; hasNewline || !continues && err == nil {
-		h.forgetAuthors()
+		h.by.ForgetWorkers()
 	}
 	if err != nil || h.w.Pending() {
-		h.authors.add(h.by.user)
+		h.by.Workers.Add(h.by.User())
 	}
 	h.failures.setLast(err)
 	h.mu.Unlock()
@@ -150,7 +150,7 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 	if h.value != nil {
 		h.n.m.writing.noteWrite(h)
 	}
-	if h.value != nil && h.sharesItsNode {
+	if h.value != nil && h.by.SharesNode {
 		h.replaceEmptyBlobs(h.isOnNodeOf)
 	}
 	if h.appends.Load() || h.n.m.appends.has(ctx) {
@@ -165,13 +165,8 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 	}
 	n, err := h.w.WriteContext(ctx, data)
 	h.size.Store(off + int64(n))
-	h.order.note(h.by.user, off+int64(n))
+	h.order.note(h.by.User(), off+int64(n))
 	return n, err
-}
-
-func (h *writeHandle) forgetAuthors() {
-	h.authors.clear()
-	h.shells.clear()
 }
 
 func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Errno {
@@ -180,7 +175,7 @@ func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Err
 	h.emptied = h.emptied || size == 0
 	h.wrote = h.wrote || size > 0
 	h.idle.Store(false)
-	h.authors.add(callerID(ctx))
+	h.by.Workers.Add(callerID(ctx))
 	h.size.Store(size)
 	h.order.first = min(h.order.first, size)
 	return h.errno("truncate", h.value.Truncate(size-h.order.first))

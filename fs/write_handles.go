@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"klogfs/fs/internal/caller"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
 
@@ -22,7 +24,7 @@ type writtenFile struct {
 	id   gofs.StableAttr
 	open map[*writeHandle]bool
 	// wrote is when each process wrote last.
-	wrote map[uint32]int
+	wrote map[caller.ID]int
 	// node is the identity of the node that lookups share.
 	node gofs.StableAttr
 	// hadSeveral is set once the file was open twice at the same time.
@@ -40,7 +42,7 @@ func (w *writeHandles) add(h *writeHandle, id gofs.StableAttr) {
 	}
 	f := w.files[id]
 	if f == nil {
-		f = &writtenFile{id: id, node: id, open: map[*writeHandle]bool{}, wrote: map[uint32]int{}}
+		f = &writtenFile{id: id, node: id, open: map[*writeHandle]bool{}, wrote: map[caller.ID]int{}}
 		w.files[id] = f
 	} else {
 		f.hadSeveral.Store(true)
@@ -59,11 +61,11 @@ func (w *writeHandles) remove(h *writeHandle) {
 		delete(w.files, f.id)
 	}
 	for o := range f.open {
-		if o.by.process == h.by.process {
+		if o.by.Process == h.by.Process {
 			return
 		}
 	}
-	delete(f.wrote, h.by.process) // so that the map doesn't grow while others keep the file open
+	delete(f.wrote, h.by.Process) // so that the map doesn't grow while others keep the file open
 }
 
 // unlink discards the unfinished records of a deleted file. It reports whether there was an open
@@ -106,7 +108,7 @@ func (w *writeHandles) noteWrite(h *writeHandle) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.count++
-	h.file.wrote[h.by.process] = w.count
+	h.file.wrote[h.by.Process] = w.count
 }
 
 // rewritten reports whether the process of a handle wrote to the file after it had opened the
@@ -114,5 +116,5 @@ func (w *writeHandles) noteWrite(h *writeHandle) {
 func (w *writeHandles) rewritten(h *writeHandle) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return h.by.process != 0 && h.file.wrote[h.by.process] > h.openedAt
+	return h.by.Process != 0 && h.file.wrote[h.by.Process] > h.openedAt
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"klogfs/fs/internal/caller"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
 
@@ -17,30 +19,30 @@ import (
 
 // isRetry reports whether the kernel may be repeating the caller's system call.
 func (m *Mount) isRetry(ctx context.Context) bool {
-	return m.known != nil && callerID(ctx) != 0 && time.Since(m.known.retries.at(callerID(ctx))) < recently
+	return m.known != nil && callerID(ctx) != 0 && m.known.retries.Within(recently, callerID(ctx))
 }
 
 // hasTwin reports whether the process that opens a file has another open file on its node.
 func (h *writeHandle) hasTwin() bool {
 	others := h.n.m.writing.othersOnNode(h)
-	if len(others) == 0 || h.by.opener == 0 {
+	if len(others) == 0 || h.by.Opener == 0 {
 		return false
 	}
 	hasOpened := false
 	for _, o := range others { // a file has no descriptor while another thread opens or closes it
-		if !o.idle.Load() && (o.by.process == h.by.process || o.authors.has(h.by.opener)) {
+		if !o.idle.Load() && (o.by.Process == h.by.Process || o.by.Workers.Has(h.by.Opener)) {
 			return true
 		}
-		hasOpened = hasOpened || o.by.process == h.by.process
+		hasOpened = hasOpened || o.by.Process == h.by.Process
 	}
-	opener := nodeOpener{h.n.StableAttr(), h.by.process, h.by.mode}
+	opener := nodeOpener{h.n.StableAttr(), h.by.Process, h.by.Mode}
 	const sameProcess = time.Second // IDs are used again
-	if !hasOpened && time.Since(h.n.m.inheritedNothing.at(opener)) < sameProcess {
+	if !hasOpened && h.n.m.inheritedNothing.Within(sameProcess, opener) {
 		return false
 	}
-	open, _ := h.by.searchDescriptors(h.by.opener) // without a view of the descriptors, another node wouldn't help
+	open, _ := h.by.Search(h.by.Opener) // without a view of the descriptors, another node wouldn't help
 	if !open {
-		h.n.m.inheritedNothing.add(opener)
+		h.n.m.inheritedNothing.Add(opener)
 	}
 	return open
 }
@@ -48,8 +50,8 @@ func (h *writeHandle) hasTwin() bool {
 // nodeOpener is a process that opens a node with a mode.
 type nodeOpener struct {
 	node    gofs.StableAttr
-	process uint32
-	mode    uint64
+	process caller.ID
+	mode    uint32
 }
 
 // othersOnNode returns the other handles of a handle's node.

@@ -80,7 +80,7 @@ func (m *Mount) finishLate() {
 	}
 	ended := time.Now()
 	mounted, err := mountedAt(m.point)
-	aborted := err != nil || mounted != nil && mounted.Minor == m.device
+	aborted := err != nil || mounted != nil && mounted.Minor == m.inProc.Device
 	inOrder := slices.SortedFunc(maps.Keys(closedAt), func(a, b *writeHandle) int { return closedAt[a].Compare(closedAt[b]) })
 	for _, h := range inOrder {
 		if aborted || ended.Sub(closedAt[h]) > justBefore {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"klogfs/fs/internal/caller"
 )
 
 // writeOrder is what an open file remembers of the offsets of its writes.
@@ -11,13 +13,13 @@ type writeOrder struct {
 	// first is the offset of the first write, and furthest the largest one at which a write has ended.
 	first, furthest int64
 	// last is the thread of the last write, and lastAt its time. That is zero before the first write.
-	last   uint32
+	last   caller.ID
 	lastAt time.Time
 	// shared is set once the offset has jumped between the writes of two processes.
 	shared bool
 }
 
-func (o *writeOrder) note(thread uint32, end int64) {
+func (o *writeOrder) note(thread caller.ID, end int64) {
 	o.furthest = max(o.furthest, end)
 	o.last = thread
 	o.lastAt = time.Now()
@@ -26,11 +28,11 @@ func (o *writeOrder) note(thread uint32, end int64) {
 // mayJump reports whether a write may begin a line at another offset than the end of the last write. A program that has
 // begun at 0 may do so again, because the file looks empty. Processes that share the open file may have an old offset,
 // because sendfile(2) and copy_file_range(2) don't lock it.
-func (o *writeOrder) mayJump(thread uint32, to int64) bool {
+func (o *writeOrder) mayJump(thread caller.ID, to int64) bool {
 	if to < o.first || to > o.furthest {
 		return false
 	}
-	o.shared = o.shared || thread != o.last && !inSameProcess(thread, o.last)
+	o.shared = o.shared || thread != o.last && !thread.InProcessOf(o.last)
 	return to == 0 || o.shared
 }
 
@@ -43,7 +45,7 @@ func (h *writeHandle) checkOrder(off int64) {
 		return
 	}
 	size := h.size.Load()
-	if h.stopped != nil || off == size || h.isAtShownEnd(off, soughtEnd) || !h.w.Pending() && h.order.mayJump(h.by.user, off) {
+	if h.stopped != nil || off == size || h.isAtShownEnd(off, soughtEnd) || !h.w.Pending() && h.order.mayJump(h.by.User(), off) {
 		return
 	}
 	h.discard(fmt.Errorf("parts were written out of order: %w", syscall.EINVAL))
@@ -66,7 +68,7 @@ func (h *writeHandle) isAtShownEnd(off int64, soughtEnd bool) bool {
 
 // shownAt returns when the writer's process was last shown a size.
 func (h *writeHandle) shownAt(size int64) time.Time {
-	return h.n.m.shown.at(shownSize{h.n.id.Ino, processOf(h.by.user), size})
+	return h.n.m.shown.Get(shownSize{h.n.id.Ino, h.by.User().Process(), size})
 }
 
 // writeValueAt writes a part of a value. If a program appends a blob at the size of its previous one, the value begins
@@ -89,6 +91,6 @@ func (h *writeHandle) writeValueAt(data []byte, off int64) (int, error) {
 // shownSize is a size that stat(2) has shown to a process.
 type shownSize struct {
 	ino     uint64
-	process uint32
+	process caller.ID
 	size    int64
 }

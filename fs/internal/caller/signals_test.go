@@ -1,18 +1,20 @@
-package fs
+package caller
 
 import (
 	"os"
 	"testing"
+
+	"klogfs/internal/test/fixture"
 )
 
 // TestWhenTerminated checks that only a signal that asks a process to end cancels its request to a cluster.
 func TestWhenTerminated(t *testing.T) {
 	interrupted := make(chan struct{})
 	close(interrupted)
-	running, stop := whenTerminated(interrupted, uint32(os.Getpid()))
+	running, stop := ID(os.Getpid()).WhenTerminated(interrupted)
 	defer stop()
 	for range 3 { // meanwhile the signals of this process are looked at, too
-		ended, stop := whenTerminated(interrupted, uint32(terminated(t)))
+		ended, stop := ID(fixture.Terminated(t)).WhenTerminated(interrupted)
 		<-ended
 		stop()
 	}

@@ -1,4 +1,4 @@
-package program
+package caller
 
 import "testing"
 

@@ -1,11 +1,6 @@
-// Package program tells from /proc what a caller is: which program it runs, whether it has DuckDB, and whether it is being killed.
-//
-// Only programs that are known to work with an estimated file size are listed. The opposite list can't exist: most programs
-// that need exact sizes are called python3, node or java.
-package program
+package caller
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"strings"
@@ -37,7 +32,8 @@ type Program struct {
 	Reach int64
 }
 
-// uses has the known programs, with their usual arguments. They may be GNU's, busybox's or those of uutils.
+// uses has the known programs, with their usual arguments. They may be GNU's, busybox's or those of uutils. Only programs that
+// work with an estimated size are listed. The opposite list can't exist: most of those are called python3, node or java.
 var uses = map[string]Use{
 	"ls": Lists, "find": Lists, "du": Lists, "tree": Lists,
 	"sh": Lists, "ash": Lists, "bash": Lists, "dash": Lists, "fish": Lists, "ksh": Lists, "zsh": Lists,
@@ -46,16 +42,16 @@ var uses = map[string]Use{
 	"tail": Tails, "less": Tails,
 }
 
-// Of returns the program that a thread runs. The name comes from the command line, because threads and scripts choose
+// Program returns the program that a thread runs. The name comes from the command line, because threads and scripts choose
 // their own comm: a Python script may be called head.
-func Of(thread uint32) Program {
-	line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", thread))
-	if err != nil || len(line) == 0 {
+func (id ID) Program() Program {
+	line := id.read("cmdline")
+	if line == "" {
 		return Program{}
 	}
-	p := parse(strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00"))
-	if p.Name == "tail" && p.Use == Tails && isBusybox(thread) {
-		p = busyboxTail(p, strings.Split(string(line), "\x00")[1:])
+	p := parse(strings.Split(strings.TrimSuffix(line, "\x00"), "\x00"))
+	if p.Name == "tail" && p.Use == Tails && id.isBusybox() {
+		p = busyboxTail(p, strings.Split(line, "\x00")[1:])
 	}
 	return p
 }
@@ -88,7 +84,7 @@ func parse(args []string) Program {
 }
 
 // isBusybox reports whether a thread runs busybox, or may do so.
-func isBusybox(thread uint32) bool {
-	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", thread))
+func (id ID) isBusybox() bool {
+	exe, err := os.Readlink(id.path("exe"))
 	return err != nil || strings.HasPrefix(path.Base(exe), "busybox")
 }

@@ -1,7 +1,6 @@
-package program
+package caller
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"strings"
@@ -31,18 +30,17 @@ const (
 	HasDuckDB
 )
 
-// DuckDBIn returns whether the process of a thread has DuckDB.
-func DuckDBIn(thread uint32) DuckDB {
-	p := Of(thread)
+// DuckDB returns whether the process of a thread has DuckDB.
+func (id ID) DuckDB() DuckDB {
+	p := id.Program()
 	if p.Use != Unknown {
 		return NoDuckDB
 	}
-	exe, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", thread)) // without it, the command line decides
+	exe, _ := os.Readlink(id.path("exe")) // without it, the command line decides
 	if duckDBName().MatchString(p.Name) || duckDBName().MatchString(path.Base(exe)) {
 		return IsDuckDB
 	}
-	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", thread)) // without them, no library is known
-	if mapsDuckDB(string(maps)) {
+	if mapsDuckDB(id.read("maps")) {
 		return HasDuckDB
 	}
 	return NoDuckDB
@@ -59,14 +57,14 @@ func mapsDuckDB(maps string) bool {
 }
 
 // ReadsLikeDuckDB reports whether DuckDB may have made the read in which a thread waits. It must be the first read of
-// a file. isFile reports whether an inode number is that of the file.
+// the file.
 //
 // DuckDB opens files without O_CLOEXEC, which Python, Node, Go and Rust always set. Arrow and Java may not, but they read
 // far less at a time than the buffer that DuckDB has for JSON. Its other readers stop at the file's size.
-func ReadsLikeDuckDB(thread uint32, isFile func(ino string) bool) bool {
+func (id ID) ReadsLikeDuckDB(file *Descriptor) bool {
 	const leastBuffer = 16 << 20
-	if size, ok := readSize(thread); ok && size < leastBuffer {
+	if size, ok := id.readSize(); ok && size < leastBuffer {
 		return false
 	}
-	return !closesOnExec(thread, isFile)
+	return !file.closesOnExec(id)
 }

@@ -1,4 +1,4 @@
-package program
+package caller
 
 import (
 	"math"
@@ -59,11 +59,11 @@ func TestBusyboxTail(t *testing.T) {
 	}
 }
 
-func TestOf(t *testing.T) {
-	if got := Of(uint32(os.Getpid())); got != (Program{Name: filepath.Base(os.Args[0])}) {
+func TestProgram(t *testing.T) {
+	if got := ID(os.Getpid()).Program(); got != (Program{Name: filepath.Base(os.Args[0])}) {
 		t.Errorf("this test is %+v", got)
 	}
-	if got := Of(0); got != (Program{}) {
+	if got := ID(0).Program(); got != (Program{}) {
 		t.Errorf("an invisible process is %+v", got)
 	}
 }

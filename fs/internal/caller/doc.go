@@ -1,0 +1,12 @@
+// Package caller tells from /proc who has made a request. FUSE names only a thread. But whether a record is complete depends on
+// who else has the file open, and on whether its writer was killed. Which size a view must have depends on the program.
+//
+//	id.go          threads and their processes
+//	file.go        whether a close is the last one; descriptor.go finds the other descriptors
+//	killed.go      processes that a signal is ending; processes.go has those that work on a file
+//	signals.go     whether a signal asks a waiting caller to end
+//	program.go     which program runs, with its arguments.go; duckdb.go and syscall.go look closer
+//	recent.go      what callers have lately done
+//
+// Nothing here may access a file in the mount: klogfs would wait for itself.
+package caller

@@ -1,0 +1,59 @@
+package caller
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+)
+
+// path returns the path of a file in a thread's directory.
+func (id ID) path(name string) string { return fmt.Sprintf("/proc/%d/%s", id, name) }
+
+// read returns a file in a thread's directory, or "" if klogfs can't see it.
+func (id ID) read(name string) string {
+	content, err := os.ReadFile(id.path(name))
+	if err != nil {
+		return ""
+	}
+	return string(content)
+}
+
+// readStart returns the first lines of a file in /proc, with a third of the system calls of os.ReadFile.
+func readStart(path string) (string, error) {
+	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = syscall.Close(fd) }() // it was only read
+	var b [512]byte
+	n, err := syscall.Read(fd, b[:])
+	return string(b[:max(n, 0)]), err
+}
+
+func listProc(dir string) ([]string, error) {
+	fd, err := syscall.Open(dir, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	f := os.NewFile(uintptr(fd), dir)
+	defer func() { _ = f.Close() }() // it was only read
+	return f.Readdirnames(0)
+}
+
+// field returns a field of a file with one field a line, or "" if it is missing.
+func field(file, name string) string {
+	_, rest, _ := strings.Cut("\n"+file, "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(value)
+}
+
+// unlessGone returns an error from /proc, unless it says that the process has ended or the descriptor was closed.
+func unlessGone(err error) error {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
+		return nil
+	}
+	return err
+}
