@@ -7,6 +7,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/fingerprint"
 )
 
@@ -104,7 +105,7 @@ func namedInode(mode, partition uint32, k kind, names ...string) gofs.StableAttr
 // How long the kernel may cache names and attributes. The size of a growing file is never
 // cached.
 const (
-	nameTimeout   = time.Second
+	nameTimeout   = kernel.NameTimeout
 	recordTimeout = time.Hour // records never change; their names aren't cached
 )
 

@@ -9,12 +9,13 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
 
 // oldKernel is a kernel that can't be asked to forget nodes.
-type oldKernel struct{ notifier }
+type oldKernel struct{ kernel.Notifier }
 
 func (oldKernel) PruneNotify([]uint64) fuse.Status { return fuse.ENOSYS }
 
@@ -37,12 +38,11 @@ func forEachKernel(t *testing.T, test func(*testing.T, *Mount)) {
 			}
 			defer m.Wait()
 			defer m.Detach()
-			m.known.mu.Lock()
-			m.known.keep = fewNodes
+			var notifier kernel.Notifier = m.server
 			if old {
-				m.known.kernel = oldKernel{m.known.kernel}
+				notifier = oldKernel{notifier}
 			}
-			m.known.mu.Unlock()
+			m.kernel.Nodes.Connect(notifier, fewNodes)
 			test(t, m)
 		})
 	}
@@ -78,10 +78,7 @@ func TestNodesAreBounded(t *testing.T) {
 					t.Fatalf("%v\n%s", err, out)
 				}
 				fixture.Until(t, func() error {
-					m.known.mu.Lock()
-					known := len(m.known.nodes)
-					m.known.mu.Unlock()
-					if n := max(known, countNodes(m.root.EmbeddedInode())); n > 4*fewNodes {
+					if n := max(m.kernel.Nodes.Len(), countNodes(m.root.EmbeddedInode())); n > 4*fewNodes {
 						return fmt.Errorf("%d nodes are in memory", n)
 					}
 					return nil
@@ -107,39 +104,4 @@ func TestEvictionSparesWhatIsUsed(t *testing.T) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
-}
-
-// lookups is a file system in which each lookup finds the same node, and that counts them.
-type lookups struct {
-	fuse.RawFileSystem
-	count uint64
-}
-
-const foundNode = 2
-
-func (l *lookups) Lookup(_ <-chan struct{}, _ *fuse.InHeader, _ string, out *fuse.EntryOut) fuse.Status {
-	out.NodeId = foundNode
-	l.count++
-	return fuse.OK
-}
-
-func (l *lookups) Forget(_, n uint64) { l.count -= n }
-
-// TestForgetAfterDrop checks that go-fuse never loses an open node, nor more lookups than it has counted, although the
-// kernel also forgets those from before a drop.
-func TestForgetAfterDrop(t *testing.T) {
-	next := &lookups{RawFileSystem: fuse.NewDefaultRawFileSystem()}
-	k := newKnownNodes(next, nil)
-	k.Lookup(nil, &fuse.InHeader{NodeId: fuse.FUSE_ROOT_ID}, "name", &fuse.EntryOut{})
-	k.acquire(foundNode)
-	k.Forget(foundNode, 5)
-	if next.count != 1 {
-		t.Errorf("the open node has %d lookups, want 1", next.count)
-	}
-	k.release(foundNode)
-	k.Forget(foundNode, 5)
-	k.Forget(foundNode, 5)
-	if next.count != 0 || k.knows(foundNode) {
-		t.Errorf("the closed node has %d lookups, want it forgotten", next.count)
-	}
 }

@@ -14,9 +14,9 @@ import (
 )
 
 // newRegistry returns the metrics of a mount, of this process and of the store.
-func newRegistry(store metric.Collector, r *requests) *prometheus.Registry {
+func newRegistry(store, requests metric.Collector) *prometheus.Registry {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewBuildInfoCollector(), metric.Collector(r.collect))
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewBuildInfoCollector(), requests)
 	if store != nil {
 		registry.MustRegister(store)
 	}

@@ -4,10 +4,15 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source/local"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 )
+
+var noRequests = kernel.New(fuse.NewDefaultRawFileSystem(), nil, kernel.Options{}).Metrics.Collect
 
 // TestMetricsOfAnyDirectory checks the metrics of a directory whose name is invalid in a label.
 func TestMetricsOfAnyDirectory(t *testing.T) {
@@ -20,7 +25,7 @@ func TestMetricsOfAnyDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	f := metricsFile{registry: newRegistry(local.New(store).Can.Metrics, newRequests(nil))}
+	f := metricsFile{registry: newRegistry(local.New(store).Can.Metrics, noRequests)}
 	if c, err := f.content(t.Context()); err != nil || !bytes.Contains(c.data, []byte("klogfs_segments{log_dir=\"/\uFFFD\"} 0")) {
 		t.Errorf("%v: %s", err, c.data)
 	}
@@ -42,7 +47,7 @@ func BenchmarkMetrics(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			registry := newRegistry(local.New(store).Can.Metrics, newRequests(nil))
+			registry := newRegistry(local.New(store).Can.Metrics, noRequests)
 			b.ReportAllocs()
 			for b.Loop() {
 				f := metricsFile{registry: registry}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/source"
@@ -71,26 +72,22 @@ type Mount struct {
 	started time.Time
 	server  *fuse.Server
 	root    *rootNode
-	known   *knownNodes
+	kernel  *kernel.FS
 	writing writeHandles
 	writers recentWriters
 	guests  recentWriters
 	removed removals
 	guard   removalGuard
 	nodes   versions
-	reads   readFlags
-	appends requestSet
-	seeks   requestSet
 	shown   caller.Events[shownSize]
 	late    lateRecords
 	// inheritedNothing saves most searches of hasTwin: a process inherits files only when it starts.
 	inheritedNothing caller.Events[nodeOpener]
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
-	// measuring, inodeNumbers and lastOpened are for the attributes of views.
-	measuring    measuring
-	inodeNumbers inodeNumbers
-	lastOpened   lastOpened
+	// measuring and lastOpened are for the attributes of views.
+	measuring  measuring
+	lastOpened lastOpened
 	// noPassthrough holds the log directories whose files the kernel can't read without klogfs,
 	// because of their file system.
 	noPassthrough map[string]bool
@@ -132,32 +129,21 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	raw := gofs.NewNodeFS(m.root, &gofs.Options{
 		NullPermissions: true, UID: opts.UID, GID: opts.GID,
 	})
-	m.known = newKnownNodes(raw, m.root.EmbeddedInode())
-	raw, m.measuring.limits = renumbering{m.known, &m.inodeNumbers}, diskLimits
-	if m.info.Slow() {
+	m.kernel = kernel.New(raw, m.root.EmbeddedInode(), kernel.Options{IsCluster: m.info.Slow(), IsBucket: m.isBucket, Panicked: m.panicked})
+	m.measuring.limits = diskLimits
+	if m.info.Slow() || m.isBucket {
 		m.measuring.limits = networkLimits
 	}
-	if m.isBucket {
-		raw, m.measuring.limits = newBucketRequests(raw, m.panicked), networkLimits
-	}
-	if m.keepsLocks() {
-		raw = newFileLocks(raw, m.known.inodeNumber)
-	}
-	raw = requestFlags{raw, &m.reads, &m.appends, &m.seeks}
-	if m.info.Slow() {
-		raw = interrupts{raw} // it replaces the channel by which requestFlags knows a request, so it must come first
-	}
-	counted := newRequests(raw)
-	m.registry = newRegistry(m.can.Metrics, counted)
+	m.registry = newRegistry(m.can.Metrics, m.kernel.Metrics.Collect)
 	m.metrics.registry = m.registry
 	addFusermountToPath()
-	m.server, err = fuse.NewServer(counted, point, m.mountOptions())
+	m.server, err = fuse.NewServer(m.kernel, point, m.mountOptions())
 	if err != nil {
 		return nil, markUnknownOption(mountError(point, err), opts.Extra)
 	}
 	m.stopWatching = func() {}
 	if m.can.AfterTopicChange != nil {
-		m.stopWatching = m.can.AfterTopicChange(m.known.expire)
+		m.stopWatching = m.can.AfterTopicChange(m.kernel.Nodes.Expire)
 	}
 	mounted, err := mountedAt(point)
 	if mounted != nil {

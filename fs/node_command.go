@@ -12,6 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/usertext"
 )
 
@@ -52,7 +53,7 @@ func (n *commandNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, 
 func (n *commandNode) handle(ctx context.Context, flags uint32) *commandHandle {
 	return &commandHandle{
 		contentHandle: contentHandle{n.content}, n: n, syncsWrites: flags&syscall.O_DSYNC != 0,
-		by: caller.Open(n.descriptor(flags), callerID(ctx), caller.GuessHidden),
+		by: caller.Open(n.descriptor(flags), kernel.Thread(ctx), caller.GuessHidden),
 	}
 }
 
@@ -90,7 +91,7 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 		h.by.ForgetWorkers()
 	}
 	h.text = text
-	h.by.SetUser(callerID(ctx))
+	h.by.SetUser(kernel.Thread(ctx))
 	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
 	if ended {
 		return uint32(len(data)), h.run(ctx)
@@ -111,7 +112,7 @@ func (h *commandHandle) Flush(ctx context.Context) syscall.Errno {
 	if h.text == "" {
 		return 0
 	}
-	state, err := h.by.Close(callerID(ctx))
+	state, err := h.by.Close(kernel.Thread(ctx))
 	if state == caller.Killed {
 		h.text, h.cut = "", true
 		return h.errno(killedWriter(err))

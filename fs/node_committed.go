@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"syscall"
 	"time"
@@ -42,6 +43,24 @@ func (n *committedNode) committed(ctx context.Context) (groups.Committed, error)
 // fileID returns the identity of a file in the directory.
 func (n *committedNode) fileID(k kind) gofs.StableAttr {
 	return namedInode(syscall.S_IFREG, 0, k, n.group, n.tp.String())
+}
+
+// Getattr returns the attributes, or the errno of Opendir.
+func (n *committedNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	if errno := n.Opendir(ctx); errno != 0 {
+		return errno
+	}
+	return n.dirNode.Getattr(ctx, f, out)
+}
+
+// Opendir fails if the partition and the group's offset for it were deleted. The node is no kernel.Deletable, because it
+// belongs to a name: it also stands for a later partition, and only the store knows whether there is one.
+func (n *committedNode) Opendir(ctx context.Context) syscall.Errno {
+	if _, err := n.m.store.Partition(ctx, n.tp); !errors.Is(err, logstore.ErrUnknownTopic) {
+		return 0
+	}
+	_, err := n.committed(ctx)
+	return staleIf(hasNoCommits(err))
 }
 
 // Lookup finds a file.

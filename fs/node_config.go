@@ -16,6 +16,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -63,7 +64,7 @@ func (n *configNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.A
 	c := n.content
 	if h, ok := f.(*configHandle); ok {
 		h.mu.Lock()
-		if (!h.appends || h.emptied) && callerID(ctx).InProcessOf(h.by.User()) {
+		if (!h.appends || h.emptied) && kernel.Thread(ctx).InProcessOf(h.by.User()) {
 			c.data = h.text
 		}
 		h.mu.Unlock()
@@ -89,7 +90,7 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 // configure changes the configuration, unless the topic was deleted. There may be a new topic
 // with the same name.
 func (n *configNode) configure(ctx context.Context, change config.Change) error {
-	if n.of.deleted() {
+	if n.of.Deleted() {
 		return logstore.ErrDeleted
 	}
 	var omissions []omission
@@ -128,10 +129,10 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, errno
 	}
 	h := &configHandle{
-		n: n, by: caller.Open(n.descriptor(flags), callerID(ctx), caller.GuessUser), memory: memoryShare{of: &n.m.memory},
+		n: n, by: caller.Open(n.descriptor(flags), kernel.Thread(ctx), caller.GuessUser), memory: memoryShare{of: &n.m.memory},
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0, syncsWrites: flags&syscall.O_DSYNC != 0,
 	}
-	h.by.Workers.Add(callerID(ctx))
+	h.by.Workers.Add(kernel.Thread(ctx))
 	if !h.appends && !h.emptied {
 		h.text = slices.Clip(n.data)
 	}
@@ -161,7 +162,7 @@ type configHandle struct {
 func (h *configHandle) truncate(ctx context.Context, size uint64) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.by.Workers.Add(callerID(ctx))
+	h.by.Workers.Add(kernel.Thread(ctx))
 	switch {
 	case size == 0:
 		h.text, h.emptied = nil, true
@@ -192,9 +193,9 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried = true
-	h.by.SetUser(callerID(ctx))
-	h.by.Workers.Add(callerID(ctx))
-	if h.n.of.deleted() {
+	h.by.SetUser(kernel.Thread(ctx))
+	h.by.Workers.Add(kernel.Thread(ctx))
+	if h.n.of.Deleted() {
 		return 0, syscall.ESTALE
 	}
 	if h.refused {
@@ -240,7 +241,7 @@ func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	if !h.changed && !onlyEmptied {
 		return 0
 	}
-	state, err := h.by.Close(callerID(ctx))
+	state, err := h.by.Close(kernel.Thread(ctx))
 	if state == caller.Killed {
 		h.abandon()
 		return h.n.errno(killedWriter(err))

@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -24,7 +25,7 @@ var idControl = inode(syscall.S_IFREG, 0, kindControl, 0)
 func (n *rootNode) enterControl(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	read := func(context.Context) (content, error) { return content{[]byte(tree.Passes), n.m.started}, nil }
 	run := func(ctx context.Context, pass string) error {
-		return untilTerminated(ctx, func(ctx context.Context) error { return n.m.can.Keeper.RunPass(ctx, pass) })
+		return kernel.UntilTerminated(ctx, func(ctx context.Context) error { return n.m.can.Keeper.RunPass(ctx, pass) })
 	}
 	f := newCommandNode(n.m, "run", run)
 	f.maxLine = 128 << 10 // topics may follow the command

@@ -13,6 +13,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -63,7 +64,7 @@ type followHandle struct {
 // Read returns what was appended since the last read. It waits until there is something, unless O_NONBLOCK
 // is set.
 func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.ReadResult, syscall.Errno) {
-	noWait := h.n.m.reads.noWait.has(ctx)
+	noWait := kernel.Of(ctx).NoWait
 	if noWait {
 		canceled, cancel := context.WithCancel(ctx)
 		cancel()

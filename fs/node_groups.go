@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -50,7 +51,7 @@ func hasNoCommits(err error) bool {
 
 // awaitGroups waits until the groups are known, or the caller is terminated.
 func (n *groupsNode) awaitGroups(ctx context.Context) syscall.Errno {
-	return toErrno(untilTerminated(ctx, n.m.store.AwaitGroups))
+	return toErrno(kernel.UntilTerminated(ctx, n.m.store.AwaitGroups))
 }
 
 // Readdir lists the groups that have committed something, except those whose name is too long for

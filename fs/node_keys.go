@@ -9,6 +9,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -50,12 +51,15 @@ type keysNode struct {
 	id  uint32
 }
 
-// deleted reports whether the topic was deleted, or is no longer compacted. Only the policy of a writable store is known at once.
-func (n *keysNode) deleted() bool { return n.log.Deleted() || n.log.Writable() && !n.log.Compacted() }
+// Deleted reports whether the topic was deleted, or is no longer compacted. Only the policy of a writable store is known at once.
+func (n *keysNode) Deleted() bool { return n.log.Deleted() || n.log.Writable() && !n.log.Compacted() }
+
+// HasEndlessNames implements kernel.EndlessDir.
+func (*keysNode) HasEndlessNames() {}
 
 // await waits until the keys are known, or the caller is terminated.
 func (n *keysNode) await(ctx context.Context) syscall.Errno {
-	if err := untilTerminated(ctx, n.log.AwaitKeys); err != nil {
+	if err := kernel.UntilTerminated(ctx, n.log.AwaitKeys); err != nil {
 		return toErrno(err)
 	}
 	return staleIf(n.log.Deleted())
@@ -210,7 +214,7 @@ type keyNode struct {
 
 // version returns the identity of the node, which is different for each record of the key.
 func (n *keyNode) version(ctx context.Context) gofs.StableAttr {
-	if n.m.isRetry(ctx) {
+	if kernel.Of(ctx).IsRetry {
 		return n.m.nodes.unique(n.id)
 	}
 	id := n.guest.identify(n.id)

@@ -11,6 +11,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -29,6 +30,12 @@ const (
 	suffixJSON   = ".json"
 	suffixKey    = ".key"
 )
+
+// Deleted implements kernel.Deletable.
+func (n *offsetsNode) Deleted() bool { return n.p.Deleted() }
+
+// HasEndlessNames implements kernel.EndlessDir.
+func (*offsetsNode) HasEndlessNames() {}
 
 // Lookup finds the record for a file name.
 func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
@@ -306,7 +313,7 @@ type largeHandle struct {
 // Read reads the record.
 func (h *largeHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	var n int
-	err := untilTerminated(ctx, func(ctx context.Context) (err error) {
+	err := kernel.UntilTerminated(ctx, func(ctx context.Context) (err error) {
 		n, err = h.r.ReadAt(ctx, dest, off)
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/schema"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
@@ -23,7 +24,8 @@ func newPartitionNode(m *Mount, p Partition) *partitionNode {
 	return &partitionNode{dirNode{node: node{m: m}}, p}
 }
 
-func (n *partitionNode) deleted() bool { return n.p.Deleted() }
+// Deleted implements kernel.Deletable.
+func (n *partitionNode) Deleted() bool { return n.p.Deleted() }
 
 // Fsync makes the records durable.
 func (n *partitionNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) syscall.Errno {
@@ -32,13 +34,13 @@ func (n *partitionNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) 
 
 // await waits until a partition is recovered, or the caller is terminated.
 func (m *Mount) await(ctx context.Context, p Partition) syscall.Errno {
-	return toErrno(untilTerminated(ctx, p.AwaitReady))
+	return toErrno(kernel.UntilTerminated(ctx, p.AwaitReady))
 }
 
 // awaitTransactions waits until it is known which records are committed, or the caller is terminated. Then
 // records can be found quickly.
 func (m *Mount) awaitTransactions(ctx context.Context, p Partition) syscall.Errno {
-	return m.errno("read transactions", p.Name(), untilTerminated(ctx, p.AwaitTransactions))
+	return m.errno("read transactions", p.Name(), kernel.UntilTerminated(ctx, p.AwaitTransactions))
 }
 
 func staleIf(deleted bool) syscall.Errno {

@@ -80,11 +80,15 @@ type rawPartitionNode struct {
 	p source.RawPartition
 }
 
-func (n *rawPartitionNode) deleted() bool { return n.p.Deleted() }
+// Deleted implements kernel.Deletable.
+func (n *rawPartitionNode) Deleted() bool { return n.p.Deleted() }
 
-// deletedErrno returns the errno for a directory whose partition was deleted, 0 if it wasn't. If
+// HasEndlessNames implements kernel.EndlessDir.
+func (*rawPartitionNode) HasEndlessNames() {}
+
+// DeletedErrno returns the errno for a directory whose partition was deleted, 0 if it wasn't. If
 // there is a new partition with the same name, ESTALE makes the kernel look it up.
-func (n *rawPartitionNode) deletedErrno(ctx context.Context) syscall.Errno {
+func (n *rawPartitionNode) DeletedErrno(ctx context.Context) syscall.Errno {
 	if !n.p.Deleted() {
 		return 0
 	}
@@ -94,10 +98,10 @@ func (n *rawPartitionNode) deletedErrno(ctx context.Context) syscall.Errno {
 	return syscall.ESTALE
 }
 
-// errnoUnlessDeleted returns the errno for an error, or deletedErrno if the partition was
+// errnoUnlessDeleted returns the errno for an error, or DeletedErrno if the partition was
 // deleted.
 func (n *rawPartitionNode) errnoUnlessDeleted(ctx context.Context, operation, name string, err error) syscall.Errno {
-	if errno := n.deletedErrno(ctx); errno != 0 {
+	if errno := n.DeletedErrno(ctx); errno != 0 {
 		return errno
 	}
 	return n.m.errno(operation, name, err)
@@ -150,7 +154,7 @@ func (n *rawPartitionNode) Readdir(ctx context.Context) (gofs.DirStream, syscall
 	}
 	if err != nil {
 		_, _ = n.m.store.Partition(ctx, n.p.TopicPartition()) // so that the store notices if a broker has deleted it
-		if errno := n.deletedErrno(ctx); errno != 0 {
+		if errno := n.DeletedErrno(ctx); errno != 0 {
 			return nil, errno
 		}
 		return nil, n.m.listingErrno(name, err)

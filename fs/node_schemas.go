@@ -33,6 +33,12 @@ type schemasNode struct {
 	p Partition
 }
 
+// Deleted implements kernel.Deletable.
+func (n *schemasNode) Deleted() bool { return n.p.Deleted() }
+
+// HasEndlessNames implements kernel.EndlessDir.
+func (*schemasNode) HasEndlessNames() {}
+
 // Readdir lists nothing, because only reading the records would show which schemas they use.
 func (n *schemasNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) { return listEntries() }
 

@@ -20,6 +20,12 @@ type timesNode struct {
 	p Partition
 }
 
+// Deleted implements kernel.Deletable.
+func (n *timesNode) Deleted() bool { return n.p.Deleted() }
+
+// HasEndlessNames implements kernel.EndlessDir.
+func (*timesNode) HasEndlessNames() {}
+
 // Lookup finds the record for a time.
 func (n *timesNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	if strings.Contains(name, rangeSign) {

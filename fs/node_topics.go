@@ -95,8 +95,8 @@ var topicWriters = []struct {
 	{"write.blob", kindTopicWriteBlob, kindWriteBlob},
 }
 
-// deleted reports whether the topic was deleted. There may be a new one with the same name.
-func (n *topicNode) deleted() bool { return n.first.Deleted() }
+// Deleted reports whether the topic was deleted. There may be a new one with the same name.
+func (n *topicNode) Deleted() bool { return n.first.Deleted() }
 
 // Lookup finds an entry.
 func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {

@@ -12,6 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
@@ -79,7 +80,7 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		r.Close()
 		return n.viewNode.Open(ctx, flags)
 	}
-	opener := callerID(ctx)
+	opener := kernel.Thread(ctx)
 	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: caller.Open(*n.inProc(), opener, caller.GuessUser), duckDB: opener.DuckDB()}
 	h.isRclone = opener.Program().Name == "rclone"
 	return h, fuse.FOPEN_DIRECT_IO, 0
@@ -110,7 +111,7 @@ type unreadHandle struct {
 
 // Read reads the text.
 func (h *unreadHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	h.noteReader(callerID(ctx))
+	h.noteReader(kernel.Thread(ctx))
 	return h.viewHandle.Read(ctx, dest, off)
 }
 
@@ -133,10 +134,10 @@ func (h *unreadHandle) noteReader(thread caller.ID) {
 // may still be working on the records has the file open.
 func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
 	if !h.group.Pending() {
-		h.noteKill(h.by.KilledWorker(callerID(ctx)))
+		h.noteKill(h.by.KilledWorker(kernel.Thread(ctx)))
 		return 0
 	}
-	state, cause := h.by.Close(callerID(ctx))
+	state, cause := h.by.Close(kernel.Thread(ctx))
 	h.noteKill(cause)
 	if state == caller.StillOpen || state == caller.Hidden {
 		return 0

@@ -12,6 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 )
@@ -53,13 +54,13 @@ func (m *Mount) newView(p Partition, k kind, name string, f logstore.Format, onl
 
 // Getattr returns the attributes, with the size and the inode number that suit the caller.
 func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	program := callerID(ctx).Program()
+	program := kernel.Thread(ctx).Program()
 	size, err := n.announceTo(ctx, program)
 	if err == nil && !size.exact {
 		size.bytes, err = n.sizeFor(ctx, program, size)
 	}
 	if err == nil {
-		err = n.renumber(ctx, program, size.text, out)
+		err = n.renumber(ctx, program, size.text)
 	}
 	return n.attr(&out.Attr, size.bytes, err)
 }
@@ -85,7 +86,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	n.m.late.await(ctx, n.p, releaseWait)
+	n.m.late.await(ctx, n.p, kernel.ReleaseWait)
 	if err := n.p.Refresh(); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
@@ -147,7 +148,7 @@ type viewHandle struct {
 // Read reads the text.
 func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	if r, ok := h.r.(source.EstimatingReader); ok {
-		r.SetUpperHalf(h.n.upperHalf(callerID(ctx)))
+		r.SetUpperHalf(h.n.upperHalf(kernel.Thread(ctx)))
 	}
 	text, buf, err := h.read(ctx, off, len(dest))
 	if err == nil && len(text) < len(dest) && !h.n.p.Writable() {
@@ -157,7 +158,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 		release(buf)
 		return nil, h.n.m.errno("read view", h.n.p.Name(), err)
 	}
-	if len(text) == 0 && off > 0 && h.n.lacksSize.Load() && h.n.m.reads.pages.has(ctx) && h.pastEnd.refuses(off, len(dest)) {
+	if len(text) == 0 && off > 0 && h.n.lacksSize.Load() && kernel.Of(ctx).FillsPages && h.pastEnd.refuses(off, len(dest)) {
 		release(buf)
 		return nil, syscall.EIO
 	}
@@ -166,7 +167,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 }
 
 func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf Buffer, err error) {
-	pages := h.n.m.reads.pages.has(ctx) && !h.n.lacksSize.Load()
+	pages := kernel.Of(ctx).FillsPages && !h.n.lacksSize.Load()
 	read := func(ctx context.Context) (r reply, err error) {
 		if estimating, ok := h.r.(source.EstimatingReader); ok && pages {
 			r.b, r.buf, err = estimating.ReadPages(ctx, off, size)
@@ -177,14 +178,14 @@ func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte
 	}
 	var r reply
 	if !h.n.m.waitsForSchemas(h.n.format) {
-		err = untilTerminated(ctx, func(ctx context.Context) (err error) {
+		err = kernel.UntilTerminated(ctx, func(ctx context.Context) (err error) {
 			r, err = read(ctx)
 			return err
 		})
 		return r.b, r.buf, err
 	}
 	j := startJob(h.n.m, read)
-	if err := untilTerminated(ctx, j.await); err != nil {
+	if err := kernel.UntilTerminated(ctx, j.await); err != nil {
 		h.abandoned.Store(true)
 		dropRead(j)
 		return nil, nil, err

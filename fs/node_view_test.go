@@ -11,6 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
@@ -82,7 +83,7 @@ func TestSignalsToReaders(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}}
 			h := n.opened(slowReader{test.takes})
-			raw := requestFlags{RawFileSystem: oneFile{h: h}, reads: &n.m.reads}
+			raw := kernel.New(oneFile{fuse.NewDefaultRawFileSystem(), h}, nil, kernel.Options{})
 			ctx := &fuse.Context{Cancel: test.cancel, Caller: fuse.Caller{Pid: uint32(test.pid)}}
 			b := make([]byte, 10)
 			for _, flags := range []uint32{0, syscall.O_NONBLOCK} {

@@ -9,6 +9,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/schema"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
@@ -57,7 +58,7 @@ type writeNode struct {
 func (n *node) enterWriter(ctx context.Context, name string, to Target, open func() Writer, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
 	w := &writeNode{node: node{m: n.m}, path: path.Join(n.Path(nil), name), to: to, open: open, id: id, guest: n.m.guestOf(ctx, id)}
 	w.attr(ctx, &out.Attr)
-	if n.m.info.Slow() || n.m.isRetry(ctx) {
+	if n.m.info.Slow() || kernel.Of(ctx).IsRetry {
 		// The kernel passes on one write to a node at a time, and the others can't be interrupted. With nodes of their
 		// own, writers wait for the cluster together, and share batches. For retries, see write_identity.go.
 		return n.NewInode(ctx, w, n.m.nodes.unique(id))
@@ -67,6 +68,9 @@ func (n *node) enterWriter(ctx context.Context, name string, to Target, open fun
 	}
 	return n.NewInode(ctx, w, w.guest.identify(n.m.writing.sharedNode(id)))
 }
+
+// Deleted implements kernel.Deletable.
+func (n *writeNode) Deleted() bool { return n.to.Deleted() }
 
 // Path returns the path in the mount. go-fuse forgets it when a lookup returns another node.
 func (n *writeNode) Path(*gofs.Inode) string { return n.path }
@@ -93,11 +97,11 @@ func (n *writeNode) attr(ctx context.Context, a *fuse.Attr) {
 // Getattr returns the attributes. It notes the size, because the caller may append there.
 func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	n.attr(ctx, &out.Attr)
-	if h, ok := f.(*writeHandle); ok && n.m.seeks.has(ctx) && !h.appends.Load() {
+	if h, ok := f.(*writeHandle); ok && kernel.Of(ctx).Seeks && !h.appends.Load() {
 		h.soughtEnd.Store(true)
 		setSize(&out.Attr, h.size.Load())
 	}
-	n.m.shown.Add(shownSize{n.id.Ino, callerID(ctx).Process(), int64(out.Size)})
+	n.m.shown.Add(shownSize{n.id.Ino, kernel.Thread(ctx).Process(), int64(out.Size)})
 	return 0
 }
 
@@ -160,10 +164,10 @@ func (n *writeNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, ui
 	case n.m.admitGuest(ctx, n.id, flags) && n.guest == nil:
 		return nil, 0, syscall.ESTALE // the kernel looks up the name again
 	}
-	n.m.late.await(ctx, n.to, releaseWait)
+	n.m.late.await(ctx, n.to, kernel.ReleaseWait)
 	h := n.handle(ctx, flags)
 	h.by.SharesNode = h.hasTwin()
-	if h.by.SharesNode && !n.m.isRetry(ctx) {
+	if h.by.SharesNode && !kernel.Of(ctx).IsRetry {
 		n.m.writing.leaveNode(h)
 		n.m.writing.remove(h)
 		return nil, 0, syscall.ESTALE
@@ -190,6 +194,6 @@ func (n *writeNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) 
 
 // sync makes durable what was appended to a partition or topic.
 func (m *Mount) sync(ctx context.Context, to Target) syscall.Errno {
-	m.late.await(ctx, to, releaseWait)
+	m.late.await(ctx, to, kernel.ReleaseWait)
 	return m.errno("fsync", to.Name(), to.Sync())
 }

@@ -40,7 +40,7 @@ func TestWritersShareSyncs(t *testing.T) {
 		go func() {
 			_, errno := h.Write(context.Background(), []byte("a line\n"), 0)
 			if errno == 0 {
-				errno = h.Fsync(context.Background(), 0) // as requestFlags does for O_DSYNC
+				errno = h.Fsync(context.Background(), 0) // as package kernel does for O_DSYNC
 			}
 			errnos <- errno
 		}()

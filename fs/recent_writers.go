@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
@@ -49,7 +50,7 @@ func (w *recentWriters) addCopy(ctx context.Context, ino uint64, size int64) {
 		w.now = map[writer]recentWrite{}
 	}
 	now := time.Now()
-	w.now[writer{ino, callerID(ctx)}] = recentWrite{now, size}
+	w.now[writer{ino, kernel.Thread(ctx)}] = recentWrite{now, size}
 	if size > 0 {
 		w.copied = now
 	}
@@ -73,7 +74,7 @@ func (w *recentWriters) copyOf(ctx context.Context, ino uint64) (recentWrite, bo
 }
 
 func (w *recentWriters) newest(ctx context.Context, ino uint64) (last recentWrite) {
-	threads := callerID(ctx).Threads()
+	threads := kernel.Thread(ctx).Threads()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, thread := range threads {

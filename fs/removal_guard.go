@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
@@ -30,7 +31,7 @@ type removalGuard struct{ refused caller.Events[caller.ID] }
 
 // remover returns the caller's process. Callers that klogfs can't see count as one, 0.
 func remover(ctx context.Context) caller.ID {
-	thread := callerID(ctx)
+	thread := kernel.Thread(ctx)
 	if !thread.IsVisible() {
 		return 0
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
@@ -32,7 +33,7 @@ type versions struct {
 func (v *versions) id(ctx context.Context, file gofs.StableAttr, content ...uint64) gofs.StableAttr {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.writers[callerID(ctx)] {
+	if v.writers[kernel.Thread(ctx)] {
 		// A node that only this lookup gets: the thread may never open the file, and look up others.
 		v.truncations++
 		content = []uint64{0, 0, v.truncations} // longer than any real one
@@ -84,7 +85,7 @@ func (v *versions) read(id gofs.StableAttr) (done func()) {
 func (v *versions) write(ctx context.Context, id gofs.StableAttr, flags uint32) syscall.Errno {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	thread := callerID(ctx)
+	thread := kernel.Thread(ctx)
 	if thread == 0 || v.readers[id] == 0 || flags&syscall.O_TRUNC == 0 || v.writers[thread] {
 		delete(v.writers, thread)
 		return 0

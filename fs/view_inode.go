@@ -3,13 +3,12 @@ package fs
 import (
 	"context"
 	"fmt"
-	"sync"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
-	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/source"
 	"klogfs/logstore/format"
@@ -42,7 +41,7 @@ func (v viewNumber) id(numbering uint64) gofs.StableAttr {
 // renumber sets the inode number for the numbering of a text. Programs that stream save no positions, and keep the
 // number of the node. Otherwise tail -F would print all records again after each deletion, and cp would refuse a
 // file that changes between its stat and its open.
-func (n *viewNode) renumber(request context.Context, program caller.Program, text any, out *fuse.AttrOut) error {
+func (n *viewNode) renumber(request context.Context, program caller.Program, text any) error {
 	numbered, ok := text.(source.NumberedText)
 	if !ok || program.Use != caller.Unknown && program.Use != caller.Lists {
 		return nil
@@ -50,36 +49,8 @@ func (n *viewNode) renumber(request context.Context, program caller.Program, tex
 	numbering, err := awaitText(request, n, numbered.Numbering)
 	if err == nil {
 		ino := n.number.id(numbering).Ino
-		n.m.inodeNumbers.set(out, ino)
+		kernel.Of(request).Ino = ino
 		n.shownIno.Store(ino)
 	}
 	return err
-}
-
-// inodeNumbers has the inode number for each answer to a stat in progress, by its address.
-type inodeNumbers struct{ sync.Map }
-
-// set sets the number of an answer.
-func (all *inodeNumbers) set(out *fuse.AttrOut, ino uint64) {
-	if number, ok := all.Load(out); ok {
-		*number.(*uint64) = ino
-	}
-}
-
-// renumbering lets nodes choose the inode number in each answer to a stat. go-fuse always sets the one of the lookup.
-type renumbering struct {
-	fuse.RawFileSystem
-	numbers *inodeNumbers
-}
-
-// GetAttr applies the number that the node has set.
-func (fs renumbering) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
-	var ino uint64
-	fs.numbers.Store(out, &ino)
-	defer fs.numbers.Delete(out)
-	status := fs.RawFileSystem.GetAttr(cancel, in, out)
-	if ino != 0 {
-		out.Ino = ino
-	}
-	return status
 }

@@ -8,6 +8,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
@@ -51,10 +52,10 @@ func (n *node) inputOfTail(ctx context.Context, v *viewNode) *viewNode {
 		return nil
 	}
 	file, ok := child.Operations().(viewFile)
-	if !ok || file.view().reader() == nil || file.view().p.ID() != v.p.ID() || callerID(ctx).Program().Name != "tail" {
+	if !ok || file.view().reader() == nil || file.view().p.ID() != v.p.ID() || kernel.Thread(ctx).Program().Name != "tail" {
 		return nil
 	}
-	if !file.view().inProc().IsInputOf(callerID(ctx)) {
+	if !file.view().inProc().IsInputOf(kernel.Thread(ctx)) {
 		return nil
 	}
 	return file.view()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 )
 
@@ -39,7 +40,7 @@ func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
 		return nil, err
 	}
 	h := n.opened(text.Open())
-	h.opened = &openedText{n, text, size, callerID(request)}
+	h.opened = &openedText{n, text, size, kernel.Thread(request)}
 	n.m.lastOpened.Store(h.opened.thread, h.opened)
 	return h, nil
 }
@@ -56,7 +57,7 @@ func (n *viewNode) announceTo(request context.Context, program caller.Program) (
 		}
 		return size, err
 	}
-	if size, ok := n.justOpened(callerID(request)); ok {
+	if size, ok := n.justOpened(kernel.Thread(request)); ok {
 		return size, nil
 	}
 	if use, err := n.useOf(request, program, nil); err == nil && use == caller.Lists {

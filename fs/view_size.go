@@ -9,6 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore/textfile"
@@ -79,7 +80,7 @@ type told struct {
 
 // sizeFor returns the size for a program, if the announced one is an estimate.
 func (n *viewNode) sizeFor(request context.Context, program caller.Program, estimate announced) (int64, error) {
-	thread := callerID(request)
+	thread := kernel.Thread(request)
 	text, ok := estimate.text.(source.MeasurableText)
 	if !ok || n.upperHalf(thread) == textfile.FromEnd {
 		return estimate.bytes, nil
@@ -124,7 +125,7 @@ func (n *viewNode) useOf(request context.Context, program caller.Program, r sour
 		use = caller.Unknown
 	}
 	switch {
-	case n.m.opts.AllowOther && callerID(request).ChecksAccess():
+	case n.m.opts.AllowOther && kernel.Thread(request).ChecksAccess():
 		return caller.Lists, nil
 	case n.m.opts.ExactSizes:
 		return caller.NeedsSize, nil

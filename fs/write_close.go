@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 )
 
 // Flush is called at each close(2). It finishes the record, unless a process that may continue to
@@ -14,7 +15,7 @@ import (
 func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 	h.noteWriter(ctx)
 	defer h.awaitWarnings(ctx)
-	thread := callerID(ctx)
+	thread := kernel.Thread(ctx)
 	if h.writes.Load() == 0 {
 		return h.finish(ctx, func() bool { return h.endsRecord(thread) })
 	}
@@ -64,7 +65,7 @@ func (h *writeHandle) isEmptyValue() bool { return h.value != nil && h.emptied &
 // nothing was written, it produces an empty value. Flush can't do that, because a shell closes a
 // copy of its descriptor before it writes.
 func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
-	h.late.begin()
+	h.late.Begin()
 	defer func() {
 		h.n.m.late.remove(h)
 		h.n.m.writing.remove(h)

@@ -8,6 +8,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 )
 
 // A guest is a user who copies to a file of the mount's owner. The kernel lets only a file's owner set its times, and
@@ -36,7 +37,7 @@ func (m *Mount) otherWriter(ctx context.Context) *fuse.Caller {
 // Shells and programs that append set no times. They keep the shared node, on which flock(2) locks out all users.
 func (m *Mount) admitGuest(ctx context.Context, file gofs.StableAttr, flags uint32) bool {
 	user := m.otherWriter(ctx)
-	if user == nil || flags&syscall.O_APPEND != 0 || callerID(ctx).Program().Use == caller.Lists {
+	if user == nil || flags&syscall.O_APPEND != 0 || kernel.Thread(ctx).Program().Use == caller.Lists {
 		return false
 	}
 	known := m.guests.has(ctx, file.Ino)

@@ -11,6 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore"
@@ -33,7 +34,7 @@ type writeHandle struct {
 	// idle is set if a descriptor was closed since the last write, and no record is unfinished.
 	idle atomic.Bool
 	by   *caller.File
-	late lateRelease
+	late kernel.Release
 	// behind is nil unless writes return before their lines are stored.
 	behind   *writeBehind
 	failures failures
@@ -78,7 +79,7 @@ func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	if _, hasLines := h.w.(*produce.LineWriter); hasLines {
 		guess = caller.GuessNever
 	}
-	h.by = caller.Open(n.descriptor(flags), callerID(ctx), guess)
+	h.by = caller.Open(n.descriptor(flags), kernel.Thread(ctx), guess)
 	h.by.HasOwnNode = true
 	if key, ok := h.w.(*keyWriter); ok {
 		key.h = h
@@ -114,13 +115,13 @@ func (h *writeHandle) Predecessors() int {
 func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	h.n.m.late.remove(h)
 	if h.value == nil {
-		h.n.m.late.await(ctx, h.n.to, releaseWait/5) // briefly, because the kernel holds back other writes meanwhile
+		h.n.m.late.await(ctx, h.n.to, kernel.ReleaseWait/5) // briefly, because the kernel holds back other writes meanwhile
 	}
 	h.prepare(ctx)
 	h.writes.Add(1)
 	defer h.writes.Add(-1)
 	h.mu.Lock()
-	h.by.SetUser(callerID(ctx))
+	h.by.SetUser(kernel.Thread(ctx))
 	h.request = ctx
 	h.wrote = true
 	h.closeErrno = 0
@@ -153,7 +154,7 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 	if h.value != nil && h.by.SharesNode {
 		h.replaceEmptyBlobs(h.isOnNodeOf)
 	}
-	if h.appends.Load() || h.n.m.appends.has(ctx) {
+	if h.appends.Load() || kernel.Of(ctx).Appends {
 		h.appends.Store(true)
 		off = h.size.Load()
 	} else if h.value != nil {
@@ -175,7 +176,7 @@ func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Err
 	h.emptied = h.emptied || size == 0
 	h.wrote = h.wrote || size > 0
 	h.idle.Store(false)
-	h.by.Workers.Add(callerID(ctx))
+	h.by.Workers.Add(kernel.Thread(ctx))
 	h.size.Store(size)
 	h.order.first = min(h.order.first, size)
 	return h.errno("truncate", h.value.Truncate(size-h.order.first))

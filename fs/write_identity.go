@@ -1,7 +1,6 @@
 package fs
 
 import (
-	"context"
 	"time"
 
 	"klogfs/fs/internal/caller"
@@ -16,11 +15,6 @@ import (
 //
 // A path that leads to the node without a lookup, such as /dev/stdout, can't get another node. Its record may end only
 // at Release.
-
-// isRetry reports whether the kernel may be repeating the caller's system call.
-func (m *Mount) isRetry(ctx context.Context) bool {
-	return m.known != nil && callerID(ctx) != 0 && m.known.retries.Within(recently, callerID(ctx))
-}
 
 // hasTwin reports whether the process that opens a file has another open file on its node.
 func (h *writeHandle) hasTwin() bool {

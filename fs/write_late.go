@@ -8,10 +8,13 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"klogfs/fs/internal/kernel"
 )
 
 // lateRecords has the open files that may have been closed for the last time, and whose record only Release can store.
 type lateRecords struct {
+	releases kernel.Releases
 	mu       sync.Mutex
 	closedAt map[*writeHandle]time.Time
 }
@@ -23,14 +26,14 @@ func (l *lateRecords) add(h *writeHandle) {
 		l.closedAt = map[*writeHandle]time.Time{}
 	}
 	l.closedAt[h] = time.Now()
-	h.late.expect()
+	l.releases.Expect(&h.late, topicOf(h.n.to))
 }
 
 func (l *lateRecords) remove(h *writeHandle) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.closedAt, h)
-	h.late.end()
+	l.releases.End(&h.late)
 }
 
 func (l *lateRecords) all() map[*writeHandle]time.Time {
@@ -41,26 +44,12 @@ func (l *lateRecords) all() map[*writeHandle]time.Time {
 
 // await lets the records of closed files be stored before the caller uses their topic.
 func (l *lateRecords) await(ctx context.Context, to Target, limit time.Duration) {
-	files := l.all()
-	if len(files) == 0 {
-		return
-	}
-	var waits sync.WaitGroup
-	for h := range files {
-		if h.late.isExpected() && topicOf(h.n.to) == topicOf(to) {
-			waits.Go(func() { h.late.await(ctx.Done(), limit) })
-		}
-	}
-	waits.Wait()
+	l.releases.Await(ctx, topicOf(to), limit)
 }
 
 // awaitAll is like await, for all topics.
 func (l *lateRecords) awaitAll(ctx context.Context) {
-	var waits sync.WaitGroup
-	for h := range l.all() {
-		waits.Go(func() { h.late.await(ctx.Done(), releaseWait) })
-	}
-	waits.Wait()
+	l.releases.Await(ctx, kernel.AllTopics, kernel.ReleaseWait)
 }
 
 func topicOf(to Target) string {

@@ -1,4 +1,4 @@
-package fs
+package kernel
 
 import (
 	"cmp"
@@ -15,30 +15,30 @@ import (
 const keptNodes = 1 << 14
 
 // countNew counts a new node, and starts an eviction if one is due. The caller must hold mu.
-func (k *knownNodes) countNew() {
+func (k *Nodes) countNew() {
 	k.added++
 	if k.added >= k.keep {
 		k.added = 0
-		go k.evict()
+		go k.evict(k.kernel)
 	}
 }
 
 // evict asks the kernel to forget old nodes. It keeps those that a process still refers to. Linux before 6.18 can't be
 // asked, so klogfs drops them by itself.
-func (k *knownNodes) evict() {
+func (k *Nodes) evict(kernel Notifier) {
 	old := k.leastRecentlyUsed()
-	if len(old) == 0 || k.kernel.PruneNotify(old) == fuse.OK {
+	if len(old) == 0 || kernel.PruneNotify(old) == fuse.OK {
 		return
 	}
 	for _, id := range old {
 		if lookups := k.drop(id); lookups > 0 {
-			k.RawFileSystem.Forget(id, lookups)
+			k.forgetInTree(id, lookups)
 		}
 	}
 }
 
 // leastRecentlyUsed returns the nodes that aren't in use, except the newest that are kept.
-func (k *knownNodes) leastRecentlyUsed() []uint64 {
+func (k *Nodes) leastRecentlyUsed() []uint64 {
 	type idle struct{ id, since uint64 }
 	k.mu.Lock()
 	keep := k.keep
@@ -60,7 +60,7 @@ func (k *knownNodes) leastRecentlyUsed() []uint64 {
 // drop removes a node that the kernel still knows, and returns its lookups. Its name gets a new node at the next use.
 // A working directory or a bind mount has no name to look up, so drop leaves the nodes that may be one: there is only
 // a fixed number of them for each partition and group.
-func (k *knownNodes) drop(id uint64) (lookups uint64) {
+func (k *Nodes) drop(id uint64) (lookups uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	n := k.nodes[id]
@@ -75,14 +75,13 @@ func (k *knownNodes) drop(id uint64) (lookups uint64) {
 	return n.lookups
 }
 
-// hasEndlessNames reports whether a directory can have ever new files.
+// An EndlessDir is a directory that can have ever new files.
+type EndlessDir interface{ HasEndlessNames() }
+
 func hasEndlessNames(dir *gofs.Inode) bool {
 	if dir == nil {
 		return false
 	}
-	switch dir.Operations().(type) {
-	case *offsetsNode, *timesNode, *keysNode, *rawPartitionNode, *schemasNode:
-		return true
-	}
-	return false
+	_, ok := dir.Operations().(EndlessDir)
+	return ok
 }

@@ -1,33 +1,30 @@
-package fs
+package kernel
 
 import (
 	"sync"
 	"syscall"
 
-	"klogfs/fs/internal/caller"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// knownNodes keeps track of the nodes that the kernel knows, and so can correct the kernel's cache in two ways.
-// known_expiry.go hides names that no longer exist, and known_eviction.go limits the number of nodes.
+// Nodes keeps track of the nodes that the kernel knows, and so can correct the kernel's cache in two ways.
+// nodes_expiry.go hides names that no longer exist, and nodes_eviction.go limits the number of nodes.
 //
 // Neither sends NotifyEntry, which waits for the lock of a directory. If klogfs were killed while a process holds that
 // lock and waits for an answer, both would hang forever.
-type knownNodes struct {
-	fuse.RawFileSystem
-	kernel notifier
+type Nodes struct {
+	// forgetInTree passes forgotten lookups on to go-fuse.
+	forgetInTree func(id, lookups uint64)
 	// expiring is held until the kernel has expired all attributes.
 	expiring sync.Mutex
-	// retries has the threads that have got ESTALE since their last open. The kernel repeats a call only once.
-	retries caller.Events[caller.ID]
 
-	mu    sync.Mutex
-	nodes map[uint64]*knownNode // by the ID in requests
+	mu     sync.Mutex
+	kernel Notifier
+	nodes  map[uint64]*knownNode // by the ID in requests
 	// cached has the directories whose attributes the kernel may have cached.
 	cached map[uint64]bool
-	// expiries counts the calls of expire.
+	// expiries counts the calls of Expire.
 	expiries uint64
 	// clock counts the uses of nodes.
 	clock uint64
@@ -35,8 +32,8 @@ type knownNodes struct {
 	keep, added int
 }
 
-// notifier sends notifications to the kernel. None of them waits for a request.
-type notifier interface {
+// A Notifier sends notifications to the kernel. None of them waits for a request.
+type Notifier interface {
 	InodeNotify(node uint64, off, length int64) fuse.Status
 	PruneNotify(nodes []uint64) fuse.Status
 }
@@ -51,23 +48,31 @@ type knownNode struct {
 	lookups uint64
 	// users counts the open files and the requests in progress.
 	users    int
-	lastUsed uint64 // by knownNodes.clock
+	lastUsed uint64 // by Nodes.clock
+	isStream bool
 }
 
-func newKnownNodes(next fuse.RawFileSystem, root *gofs.Inode) *knownNodes {
-	return &knownNodes{
-		RawFileSystem: next,
-
-		nodes:  map[uint64]*knownNode{fuse.FUSE_ROOT_ID: {inode: root, lookups: 1, users: 1}},
-		cached: map[uint64]bool{},
-		keep:   keptNodes,
+func newNodes(root *gofs.Inode, forgetInTree func(id, lookups uint64)) *Nodes {
+	return &Nodes{
+		forgetInTree: forgetInTree,
+		nodes:        map[uint64]*knownNode{fuse.FUSE_ROOT_ID: {inode: root, lookups: 1, users: 1}},
+		cached:       map[uint64]bool{},
 	}
 }
 
-// Init is called before the first request.
-func (k *knownNodes) Init(server *fuse.Server) {
-	k.kernel = server
-	k.RawFileSystem.Init(server)
+// Connect sets the kernel, and how many nodes an eviction leaves in it.
+func (k *Nodes) Connect(kernel Notifier, keep int) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.kernel = kernel
+	k.keep = keep
+}
+
+// Len returns the number of nodes.
+func (k *Nodes) Len() int {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.nodes)
 }
 
 // use is what a request knows about its node when it begins.
@@ -77,7 +82,7 @@ type use struct {
 }
 
 // acquire keeps a node from being dropped until release. It returns false if the node was dropped.
-func (k *knownNodes) acquire(id uint64) (use, bool) {
+func (k *Nodes) acquire(id uint64) (use, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	n := k.nodes[id]
@@ -90,63 +95,49 @@ func (k *knownNodes) acquire(id uint64) (use, bool) {
 	return use{n.inode, k.expiries}, true
 }
 
-func (k *knownNodes) release(id uint64) {
+func (k *Nodes) release(id uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.nodes[id].users--
 }
 
 // inodeNumber returns the inode number of a node that is open.
-func (k *knownNodes) inodeNumber(id uint64) uint64 {
+func (k *Nodes) inodeNumber(id uint64) uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.nodes[id].ino
 }
 
-// with runs a request for a node. If the node was dropped or deleted, it returns ESTALE instead. The kernel then looks up
-// the whole path again.
-func (k *knownNodes) with(cancel <-chan struct{}, in *fuse.InHeader, request func(use) fuse.Status) (status fuse.Status) {
-	defer func() {
-		if status == fuse.Status(syscall.ESTALE) {
-			k.retries.Add(caller.ID(in.Pid))
-		}
-	}()
-	u, ok := k.acquire(in.NodeId)
+// open keeps a node until release, because a request has opened it.
+func (k *Nodes) open(id uint64, out *fuse.OpenOut) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.nodes[id].users++
+	k.nodes[id].isStream = out.OpenFlags&fuse.FOPEN_STREAM != 0
+}
+
+// isStream reports whether a node that is open can't seek.
+func (k *Nodes) isStream(id uint64) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.nodes[id].isStream
+}
+
+// with keeps a node during a call. If the node was dropped or deleted, it fails instead.
+func (k *Nodes) with(r *Request, id uint64, call func(use) fuse.Status) fuse.Status {
+	u, ok := k.acquire(id)
 	if !ok {
 		return fuse.Status(syscall.ESTALE)
 	}
-	defer k.release(in.NodeId)
+	defer k.release(id)
 	if isDeleted(u.inode) {
-		return fuse.Status(errnoOfDeleted(&fuse.Context{Caller: in.Caller, Cancel: cancel}, u.inode))
+		return fuse.Status(errnoOfDeleted(r, u.inode))
 	}
-	return request(u)
-}
-
-// find is like with, for a request that finds or creates an entry of a directory.
-func (k *knownNodes) find(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut, request func() fuse.Status) fuse.Status {
-	return k.with(cancel, in, func(dir use) fuse.Status {
-		status := request()
-		if status == fuse.OK {
-			k.add(dir, name, out, 0)
-		}
-		return status
-	})
-}
-
-// open is like with, for a request that opens the node.
-func (k *knownNodes) open(cancel <-chan struct{}, in *fuse.InHeader, request func() fuse.Status) fuse.Status {
-	return k.with(cancel, in, func(use) fuse.Status {
-		status := request()
-		k.retries.Remove(caller.ID(in.Pid))
-		if status == fuse.OK {
-			k.acquire(in.NodeId)
-		}
-		return status
-	})
+	return call(u)
 }
 
 // add counts a lookup that is about to be answered, and the files that its request has opened.
-func (k *knownNodes) add(dir use, name string, out *fuse.EntryOut, opened int) {
+func (k *Nodes) add(dir use, name string, out *fuse.EntryOut, opened int) {
 	var found *gofs.Inode
 	if out.EntryTimeout() > 0 {
 		found = childFor(dir.inode, name, out)
@@ -189,16 +180,16 @@ func childFor(dir *gofs.Inode, name string, out *fuse.EntryOut) *gofs.Inode {
 	return child
 }
 
-// Forget passes on the lookups that the kernel forgets, except those of a node that was dropped.
-func (k *knownNodes) Forget(id, lookups uint64) {
-	if lookups = k.subtract(id, lookups); lookups > 0 {
-		k.RawFileSystem.Forget(id, lookups)
+// forget passes on lookups, except those of a node that was dropped.
+func (k *Nodes) forget(id, lookups uint64) {
+	if known := k.subtract(id, lookups); known > 0 {
+		k.forgetInTree(id, known)
 	}
 }
 
 // subtract subtracts lookups from a node, and returns how many of them it had. If a node is dropped during a lookup that
 // finds it, the kernel has counted more.
-func (k *knownNodes) subtract(id, lookups uint64) uint64 {
+func (k *Nodes) subtract(id, lookups uint64) uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	n := k.nodes[id]
