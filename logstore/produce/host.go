@@ -1,10 +1,10 @@
 package produce
 
 import (
-	"context"
 	"fmt"
 
 	"klogfs/batch"
+	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/config"
 )
 
@@ -19,34 +19,15 @@ type Host interface {
 	Warn(line int64, message, detail string)
 }
 
-// sharedHost is a Host for a file that several programs write, one after the other.
-type sharedHost interface {
-	// Predecessors returns how many programs have written the last line, or 0 if the one that writes now is among them.
-	Predecessors() int
-}
-
-// amendingHost is a Host that keeps a list of errors.
-type amendingHost interface {
-	// Amend says what has become of the lines of an error, so that nobody writes those again that are stored.
-	Amend(lost *LostLines, outcome string)
-}
-
-// queueHost is a Host that stores lines in the background. A LineWriter only checks them, so that a bad line still fails
-// its own write.
-type queueHost interface {
-	// Queue takes a copy of whole lines. The first one has a number, and begins with start.
-	Queue(ctx context.Context, number int64, start, lines []byte) error
-}
-
 // hosted is embedded in all writers.
 type hosted struct{ host Host }
 
 // SetHost sets the writer's Host. Call it before the first write.
 func (h *hosted) SetHost(host Host) { h.host = host }
 
-// predecessors is that of a sharedHost, or 0.
+// predecessors is that of a hosts.Shared, or 0.
 func (h *hosted) predecessors() int {
-	if shared, ok := h.host.(sharedHost); ok {
+	if shared, ok := h.host.(hosts.Shared); ok {
 		return shared.Predecessors()
 	}
 	return 0

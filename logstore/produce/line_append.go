@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/format"
 )
 
@@ -18,7 +19,7 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 	if err := w.checkStart(b[from:]); err != nil {
 		return 0, w.badLine(b[:from], err)
 	}
-	queue, isBehind := w.host.(queueHost)
+	queue, isBehind := w.host.(hosts.Queueing)
 	if to, ok := w.to.(gatherer); ok && !isBehind && w.mayGather(b[from:]) {
 		// Each writer of a shared batch that fails tries again, so there must be only one batch.
 		p := to.producer()
@@ -58,7 +59,7 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 }
 
 // appendBehind checks lines, and leaves them to the host.
-func (w *LineWriter) appendBehind(ctx context.Context, to queueHost, b []byte, from int) (int, error) {
+func (w *LineWriter) appendBehind(ctx context.Context, to hosts.Queueing, b []byte, from int) (int, error) {
 	if !w.areShortValues(b[from:]) {
 		e, err := w.encode(b, from, true)
 		if err != nil {

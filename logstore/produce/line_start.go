@@ -8,14 +8,9 @@ import (
 
 	"klogfs/internal/base/diagnose"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/format"
 )
-
-// topicHost is a Host that knows what records the topic has.
-type topicHost interface {
-	// CompareWithTopic gets the first lines before they are stored, and may warn of them.
-	CompareWithTopic(s *format.Syntax, start []byte)
-}
 
 // checkContainer refuses an input that has no lines. It looks at each write up to the first newline, because there may be none.
 func (w *LineWriter) checkContainer(b []byte) error {
@@ -60,7 +55,7 @@ func (w *LineWriter) warnOfStart(start []byte) {
 	for _, found := range all {
 		w.host.Warn(w.lines+countLines(start[:found.End-1])+1, found.Message, found.Advice.Mount)
 	}
-	if host, ok := w.host.(topicHost); ok {
+	if host, ok := w.host.(hosts.Comparing); ok {
 		host.CompareWithTopic(&w.syntax, start)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"hash/crc64"
 	"slices"
 
+	"klogfs/internal/logstore/hosts"
 	"klogfs/internal/logstore/resend"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
@@ -94,7 +95,7 @@ func (w *LineWriter) isFinal(err error) bool {
 	if lost, ok := errors.AsType[*LostLines](err); ok {
 		return lost != w.loss
 	}
-	if _, isBehind := w.host.(queueHost); isBehind { // the error is that of earlier lines
+	if _, isBehind := w.host.(hosts.Queueing); isBehind { // the error is that of earlier lines
 		return false
 	}
 	return errors.Is(err, ErrTooLarge) || errors.Is(err, config.ErrInvalidRecord) || errors.Is(err, resend.ErrImpossible)
@@ -223,7 +224,7 @@ func (r *repeatedWrite) warn(line int64) {
 	} else if r.leftOut > 1 {
 		except = fmt.Sprintf(", except for %d of the lines %d to %d", r.leftOut, r.first, r.last)
 	}
-	if host, ok := r.w.host.(amendingHost); ok && r.leftOut > 0 {
+	if host, ok := r.w.host.(hosts.Amending[*LostLines]); ok && r.leftOut > 0 {
 		host.Amend(r.w.loss, fmt.Sprintf("the write was repeated, and the input is stored from line %d on%s", line, except))
 	} else if r.w.host != nil {
 		r.w.host.Warn(line, "a failed write was repeated", "the input is stored from this line on"+except)
