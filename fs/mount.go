@@ -19,6 +19,7 @@ import (
 
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
+	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/source"
@@ -61,28 +62,23 @@ type Options struct {
 
 // Mount is a mounted store.
 type Mount struct {
-	store   Store
-	can     *source.Abilities
-	info    source.Info
-	recent  *recent.Reader
-	opts    Options
-	log     *slog.Logger
-	point   string
-	inProc  caller.Mount
-	started time.Time
-	server  *fuse.Server
-	root    *rootNode
-	kernel  *kernel.FS
-	writing writeHandles
-	writers recentWriters
-	guests  recentWriters
-	removed removals
-	guard   removalGuard
-	nodes   versions
-	shown   caller.Events[shownSize]
-	late    lateRecords
-	// inheritedNothing saves most searches of hasTwin: a process inherits files only when it starts.
-	inheritedNothing caller.Events[nodeOpener]
+	store    Store
+	can      *source.Abilities
+	info     source.Info
+	recent   *recent.Reader
+	opts     Options
+	log      *slog.Logger
+	point    string
+	inProc   caller.Mount
+	started  time.Time
+	server   *fuse.Server
+	root     *rootNode
+	kernel   *kernel.FS
+	writing  *writing.Files
+	releases kernel.Releases
+	removed  removals
+	guard    removalGuard
+	nodes    versions
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
 	// measuring and lastOpened are for the attributes of views.
@@ -97,8 +93,6 @@ type Mount struct {
 	errors        errorsFile
 	memory        openMemory
 	lastXattrs    lastXattrs
-	// recentOfPartitions is for the files of partitions. People fill those one after another, and recent would remember only the first.
-	recentOfPartitions *recent.Reader
 	// stopWatching makes the store stop reporting changes of topics.
 	stopWatching func()
 }
@@ -121,7 +115,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	m.info = m.can.Info()
 	m.isBucket = slices.ContainsFunc(store.LogDirs(), location.IsBucket)
 	m.recent = recent.NewReader(m.can.Source)
-	m.recentOfPartitions = recent.NewReader(m.can.Source)
+	m.writing = m.newWriting()
 	for _, dir := range store.LogDirs() {
 		m.noPassthrough[dir] = m.isBucket || system.IsStacked(dir) // the kernel can't read files there without klogfs
 	}
@@ -222,8 +216,9 @@ func (m *Mount) passthrough(logDir string) bool { return !m.noPassthrough[logDir
 func (m *Mount) Wait() {
 	m.server.Wait()
 	m.stopWatching()
-	m.finishLate()
-	m.finishBehind()
+	mounted, err := mountedAt(m.point)
+	m.writing.FinishLate(err != nil || mounted != nil && mounted.Minor == m.inProc.Device) // an aborted mount stays in the tree
+	m.writing.FinishBehind()
 	m.removed.flush()
 }
 
@@ -236,8 +231,8 @@ func (m *Mount) Unmount() error { return m.server.Unmount() }
 // Detach removes the mount from the tree immediately, unless that was done before. The mount ends
 // when its last file is closed. Detach returns when the lines that were written behind are stored.
 func (m *Mount) Detach() error {
-	defer m.finishBehind()
-	defer m.late.awaitAll(context.Background())
+	defer m.writing.FinishBehind()
+	defer m.awaitClosed(context.Background(), kernel.AllTopics)
 	if mounted, err := mountedAt(m.point); err != nil || mounted == nil || mounted.Minor != m.inProc.Device {
 		return err
 	}

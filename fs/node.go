@@ -207,3 +207,10 @@ func (n *sizelessNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.A
 	n.m.fileAttr(&out.Attr, 0, n.m.started)
 	return 0
 }
+
+// refusesAccessChange reports whether a request must fail because it changes the mode or the owner of a writable
+// file. Neither ever changes, but a program that has just written the file isn't told so. With anyMode, no mode is refused.
+func (n *node) refusesAccessChange(ctx context.Context, in *fuse.SetAttrIn, anyMode bool) bool {
+	_, mode := in.GetMode()
+	return (mode && !anyMode || n.m.changesOwner(in)) && !n.m.writing.Writers.Has(ctx, n.StableAttr().Ino)
+}

@@ -92,7 +92,7 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 	}
 	h.text = text
 	h.by.SetUser(kernel.Thread(ctx))
-	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
+	h.n.m.writing.Writers.Add(ctx, h.n.StableAttr().Ino)
 	if ended {
 		return uint32(len(data)), h.run(ctx)
 	}

@@ -81,7 +81,7 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 		return errno
 	}
 	if h, ok := f.(*configHandle); ok {
-		n.m.writers.add(ctx, n.StableAttr().Ino) // some programs set the mode next, and write then
+		n.m.writing.Writers.Add(ctx, n.StableAttr().Ino) // some programs set the mode next, and write then
 		return h.truncate(ctx, size)
 	}
 	return n.errno(n.configure(ctx, config.Change{Replace: true}))
@@ -228,7 +228,7 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 		return 0, h.n.errno(err)
 	}
 	h.text, h.changed = text, true
-	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
+	h.n.m.writing.Writers.Add(ctx, h.n.StableAttr().Ino)
 	return uint32(len(data)), 0
 }
 

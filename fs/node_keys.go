@@ -3,6 +3,8 @@ package fs
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path"
 	"syscall"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
+	"klogfs/fs/internal/writing"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -68,7 +71,7 @@ func (n *keysNode) await(ctx context.Context) syscall.Errno {
 func (n *keysNode) file(ctx context.Context, name string, key []byte) *keyNode {
 	f := &keyNode{writeNode: writeNode{node: node{m: n.m}, to: n.log}, log: n.log, key: key, name: n.log.Name() + "/" + nameKeys + "/" + name}
 	f.path = tree.TopicsDir + "/" + f.name
-	f.open = func() Writer { return &keyWriter{ValueWriter: n.log.NewValueWriter(key), n: f} }
+	f.open = func() Writer { return writing.NewKeyWriter(n.log, key) }
 	f.id = namedInode(syscall.S_IFREG, n.id, kindKey, string(key))
 	f.guest = n.m.guestOf(ctx, f.id)
 	return f
@@ -85,7 +88,7 @@ func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		return nil, errno
 	}
 	f := n.file(ctx, name, []byte(key))
-	written := n.m.writing.isOpen(f.id) // must come first: the record may be appended in between
+	written := n.m.writing.IsOpen(f.id) // must come first: the record may be appended in between
 	r, err := f.record()
 	if err != nil && (!errors.Is(err, logstore.ErrNoRecord) || !written) {
 		return nil, n.m.errno("look up key", f.name, err)
@@ -108,12 +111,11 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	if n.m.admitGuest(ctx, f.id, flags) {
 		f.guest = n.m.guestOf(ctx, f.id)
 	}
-	f.checkPlacement(ctx)
+	n.m.writing.CheckKeys(ctx, n.log, path.Dir(f.path))
 	f.attr(&out.Attr)
 	made := n.NewInode(ctx, f, n.m.nodes.unique(f.id))
-	h := f.handle(ctx, flags)
-	h.emptied = true
-	return made, h, fuse.FOPEN_DIRECT_IO, 0
+	h, errno := f.handle(ctx, flags|syscall.O_CREAT)
+	return made, h, fuse.FOPEN_DIRECT_IO, errno
 }
 
 // Unlink deletes a key by appending a tombstone. A value that is still being written is
@@ -133,7 +135,7 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 		return errno
 	}
 	f := n.file(ctx, name, []byte(key))
-	written := n.m.writing.unlink(f.id)
+	written := n.m.writing.Unlink(f.id)
 	err := n.log.DeleteKey([]byte(key))
 	if written && errors.Is(err, logstore.ErrNoRecord) {
 		return 0
@@ -290,6 +292,17 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 	return &keyHandle{h, n.m.nodes.read(n.StableAttr())}, fuse.FOPEN_DIRECT_IO, 0
 }
 
+// checkSplit warns if a key has values in several partitions, of which its file shows only one.
+func (n *keyNode) checkSplit() {
+	partitions := n.log.PartitionsWithKey(n.key)
+	if len(partitions) > 1 {
+		n.m.warn(path.Dir(n.path), 0, "a key has values in several partitions", fmt.Sprintf(
+			"%.100q is in partitions %d and %d, and its file shows that of %s, which may not be the newest; "+
+				"rm erases all; to prevent this, mount with the --partitioner of the topic's other producers",
+			n.key, partitions[0], partitions[1], n.r.p.TopicPartition()))
+	}
+}
+
 // lookUpAgain returns ESTALE if the key has another record now, so that the kernel looks up the
 // name again.
 func (n *keyNode) lookUpAgain() syscall.Errno {
@@ -306,14 +319,12 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 		n.m.admitGuest(ctx, n.id, flags) // the kernel looks up the name again only once
 		return nil, 0, errno
 	}
-	n.checkPlacement(ctx)
+	n.m.writing.CheckKeys(ctx, n.log, path.Dir(n.path))
 	h, fuseFlags, errno := n.writeNode.Open(ctx, flags)
 	if errno != 0 || flags&syscall.O_TRUNC != 0 {
 		return h, fuseFlags, errno
 	}
-	writing := h.(*writeHandle)
-	if err := writing.w.(*keyWriter).rebase(ctx); err != nil {
-		n.m.writing.remove(writing) // Release isn't called after an error
+	if err := writing.Load(ctx, h.(writing.Handle)); err != nil {
 		return nil, 0, n.m.errno("open key", n.name, err)
 	}
 	return h, fuseFlags, 0

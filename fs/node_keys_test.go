@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/fs/internal/writing"
 	"klogfs/internal/source"
 	"klogfs/logstore/record"
 )
@@ -37,12 +38,13 @@ func (fakeValueWriter) Begin([]byte) {}
 // with >>. Otherwise, the file would still exist after the key was deleted.
 func TestAppendToDamagedValue(t *testing.T) {
 	m := &Mount{log: slog.New(slog.DiscardHandler)}
+	m.writing = writing.New(forWriting{m}, writing.Options{Releases: &m.releases})
 	keys := &keysNode{dirNode: dirNode{node: node{m: m}}, log: damagedTopic{p: &fakePartition{}}}
 	f := keys.file(t.Context(), "k", []byte("k"))
 	if _, _, errno := f.Open(context.Background(), syscall.O_WRONLY|syscall.O_APPEND); errno != syscall.EIO {
 		t.Errorf("open returned %v", errno)
 	}
-	if m.writing.isOpen(f.id) {
+	if m.writing.IsOpen(f.id) {
 		t.Error("the file still counts as open")
 	}
 }

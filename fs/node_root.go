@@ -1,7 +1,6 @@
 package fs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
+	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -113,12 +114,9 @@ func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) 
 }
 
 // Fsync waits for the lines that open files have written behind. These may outlast a close(2) that was interrupted.
-func (n *rootNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) (errno syscall.Errno) {
-	n.m.late.awaitAll(ctx)
-	for _, h := range n.m.writing.all() {
-		errno = cmp.Or(errno, h.awaitBehind(ctx, "fsync"))
-	}
-	return errno
+func (n *rootNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) syscall.Errno {
+	n.m.awaitClosed(ctx, kernel.AllTopics)
+	return n.m.writing.AwaitBehind(ctx, func(*writing.Node) bool { return true })
 }
 
 // Mkdir creates a partition: the next one of its topic, or partition 0 of a new topic.

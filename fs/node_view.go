@@ -86,7 +86,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	n.m.late.await(ctx, n.p, kernel.ReleaseWait)
+	n.m.awaitClosed(ctx, n.p.TopicPartition().Topic)
 	if err := n.p.Refresh(); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}

@@ -2,7 +2,6 @@ package fs
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"syscall"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
+	"klogfs/fs/internal/writing"
 	"klogfs/internal/schema"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
@@ -60,13 +60,13 @@ func (n *node) enterWriter(ctx context.Context, name string, to Target, open fun
 	w.attr(ctx, &out.Attr)
 	if n.m.info.Slow() || kernel.Of(ctx).IsRetry {
 		// The kernel passes on one write to a node at a time, and the others can't be interrupted. With nodes of their
-		// own, writers wait for the cluster together, and share batches. For retries, see write_identity.go.
+		// own, writers wait for the cluster together, and share batches. For retries, see twins.go in package writing.
 		return n.NewInode(ctx, w, n.m.nodes.unique(id))
 	}
 	if !n.m.hasGuests() {
 		out.SetEntryTimeout(nameTimeout)
 	}
-	return n.NewInode(ctx, w, w.guest.identify(n.m.writing.sharedNode(id)))
+	return n.NewInode(ctx, w, w.guest.identify(n.m.writing.SharedNode(id)))
 }
 
 // Deleted implements kernel.Deletable.
@@ -87,9 +87,9 @@ func (n *writeNode) attr(ctx context.Context, a *fuse.Attr) {
 	a.Nlink = 1
 	a.Blksize = optimalIO
 	setTime(a, n.to.ModTime())
-	if copied, ok := n.m.writers.copyOf(ctx, n.id.Ino); ok {
-		setSize(a, copied.size)
-		setTime(a, copied.when) // if that changed, rclone would read the copy to compare it
+	if copied, ok := n.m.writing.Writers.CopyOf(ctx, n.id.Ino); ok {
+		setSize(a, copied.Size)
+		setTime(a, copied.When) // if that changed, rclone would read the copy to compare it
 	}
 	n.guest.own(a)
 }
@@ -97,11 +97,12 @@ func (n *writeNode) attr(ctx context.Context, a *fuse.Attr) {
 // Getattr returns the attributes. It notes the size, because the caller may append there.
 func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	n.attr(ctx, &out.Attr)
-	if h, ok := f.(*writeHandle); ok && kernel.Of(ctx).Seeks && !h.appends.Load() {
-		h.soughtEnd.Store(true)
-		setSize(&out.Attr, h.size.Load())
+	if h, ok := f.(writing.Handle); ok && kernel.Of(ctx).Seeks {
+		if end, ok := h.SeekEnd(); ok {
+			setSize(&out.Attr, end)
+		}
 	}
-	n.m.shown.Add(shownSize{n.id.Ino, kernel.Thread(ctx).Process(), int64(out.Size)})
+	n.m.writing.Show(ctx, n.id.Ino, int64(out.Size))
 	return 0
 }
 
@@ -117,7 +118,7 @@ func (n *writeNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Set
 			return errno
 		}
 	}
-	if n.refusesAccessChange(ctx, in, n.m.writing.isOpen(n.id)) {
+	if n.refusesAccessChange(ctx, in, n.m.writing.IsOpen(n.id)) {
 		return syscall.EPERM
 	}
 	n.attr(ctx, &out.Attr)
@@ -125,30 +126,13 @@ func (n *writeNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Set
 }
 
 func (n *writeNode) truncate(ctx context.Context, f gofs.FileHandle, size int64) syscall.Errno {
-	h, ok := f.(*writeHandle)
-	if ok && h.value != nil {
-		return h.truncateValue(ctx, size)
+	if h, ok := f.(writing.Handle); ok {
+		return h.Truncate(ctx, size)
 	}
-	if ok && h.by.Mode == syscall.O_RDWR && h.size.Load() == 0 { // dd seek=N truncates to where it begins
-		return 0
-	}
-	if ok && size == 0 {
-		h.mu.Lock()
-		h.order.first = 0 // the program may begin again
-		h.mu.Unlock()
-	}
-	if size != 0 && (!ok || size != h.size.Load()) {
-		return n.errno("truncate", fmt.Errorf("records can only be appended, so truncate only to 0: %w", syscall.EINVAL))
+	if size != 0 {
+		return n.m.errno("truncate", n.path, writing.ErrTruncate)
 	}
 	return 0
-}
-
-// errno is like Mount.errno, for an error of this file.
-func (n *writeNode) errno(operation string, err error) syscall.Errno {
-	if err == nil {
-		return 0
-	}
-	return n.m.errno(operation, n.Path(nil), err)
 }
 
 // Open opens the file for writing. Opening it for reading works as well, because some tools open
@@ -164,36 +148,30 @@ func (n *writeNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, ui
 	case n.m.admitGuest(ctx, n.id, flags) && n.guest == nil:
 		return nil, 0, syscall.ESTALE // the kernel looks up the name again
 	}
-	n.m.late.await(ctx, n.to, kernel.ReleaseWait)
-	h := n.handle(ctx, flags)
-	h.by.SharesNode = h.hasTwin()
-	if h.by.SharesNode && !kernel.Of(ctx).IsRetry {
-		n.m.writing.leaveNode(h)
-		n.m.writing.remove(h)
-		return nil, 0, syscall.ESTALE
-	}
-	return h, fuse.FOPEN_DIRECT_IO, 0
+	h, errno := n.handle(ctx, flags)
+	return h, fuse.FOPEN_DIRECT_IO, errno
+}
+
+func (n *writeNode) handle(ctx context.Context, flags uint32) (writing.Handle, syscall.Errno) {
+	return n.m.writing.Open(ctx, writing.Node{
+		Path: n.path, To: n.to, NewWriter: n.open, File: n.id, ID: n.StableAttr(), InProc: n.descriptor(flags), IsGuest: n.guest != nil,
+	}, flags)
 }
 
 // Fsync makes durable what was appended. It also works on a file that is open for reading only,
 // because sync(1) opens it that way.
 func (n *writeNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) syscall.Errno {
-	if h, ok := f.(*writeHandle); ok {
+	if h, ok := f.(writing.Handle); ok {
 		return h.Fsync(ctx, flags)
 	}
-	for _, h := range n.m.writing.all() {
-		if h.n.id != n.id {
-			continue
-		}
-		if errno := h.awaitBehind(ctx, "fsync"); errno != 0 {
-			return errno
-		}
+	if errno := n.m.writing.AwaitBehind(ctx, func(open *writing.Node) bool { return open.File == n.id }); errno != 0 {
+		return errno
 	}
 	return n.m.sync(ctx, n.to)
 }
 
 // sync makes durable what was appended to a partition or topic.
 func (m *Mount) sync(ctx context.Context, to Target) syscall.Errno {
-	m.late.await(ctx, to, kernel.ReleaseWait)
+	m.awaitClosed(ctx, writing.TopicOf(to))
 	return m.errno("fsync", to.Name(), to.Sync())
 }

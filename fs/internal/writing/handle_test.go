@@ -1,22 +1,19 @@
-package fs
+package writing
 
 import (
 	"context"
-	"log/slog"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	gofs "github.com/hanwen/go-fuse/v2/fs"
-
-	"klogfs/internal/schema"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 )
 
 // slowDisk is a partition whose syncs wait until done is closed.
 type slowDisk struct {
-	Target
+	source.Target
 	syncing chan struct{}
 	done    chan struct{}
 }
@@ -30,15 +27,14 @@ func (d *slowDisk) Sync() error {
 // TestWritersShareSyncs checks that threads that write to the same open file with O_DSYNC don't
 // wait for each other's syncs. So one sync can serve all of them.
 func TestWritersShareSyncs(t *testing.T) {
-	p := &fakePartition{}
+	p := &fakeTarget{}
 	const writers = 3
 	disk := &slowDisk{p, make(chan struct{}, writers), make(chan struct{})}
-	n := &writeNode{node: node{m: &Mount{log: slog.New(slog.DiscardHandler)}}, to: disk, open: new(Mount).newWriter(kindWrite, disk, p, schema.ID{}), id: gofs.StableAttr{Ino: 2}}
-	h := n.handle(context.Background(), syscall.O_WRONLY|syscall.O_DSYNC)
+	h := open(t, newFiles(false), disk, func() source.Writer { return p }, syscall.O_DSYNC)
 	errnos := make(chan syscall.Errno, writers)
 	for range writers {
 		go func() {
-			_, errno := h.Write(context.Background(), []byte("a line\n"), 0)
+			_, errno := h.Write(context.Background(), []byte("line\n"), 0)
 			if errno == 0 {
 				errno = h.Fsync(context.Background(), 0) // as package kernel does for O_DSYNC
 			}
@@ -67,7 +63,7 @@ func TestWritersShareSyncs(t *testing.T) {
 
 // waitingWriter is a writer whose writes wait until done is closed.
 type waitingWriter struct {
-	fakeWriter
+	*fakeTarget
 	writing, done chan struct{}
 }
 
@@ -80,12 +76,11 @@ func (w waitingWriter) WriteContext(_ context.Context, b []byte) (int, error) {
 // TestCloseDuringWrite closes a copy of a descriptor while a write waits for a cluster. A program does that each time
 // it starts another one.
 func TestCloseDuringWrite(t *testing.T) {
-	p := &fakePartition{}
-	w := waitingWriter{fakeWriter{p}, make(chan struct{}), make(chan struct{})}
+	p := &fakeTarget{}
+	w := waitingWriter{p, make(chan struct{}), make(chan struct{})}
 	defer close(w.done)
-	n := &writeNode{node: node{m: &Mount{log: slog.New(slog.DiscardHandler)}}, to: p, open: func() Writer { return w }}
-	h := n.handle(t.Context(), syscall.O_WRONLY)
-	go h.Write(t.Context(), []byte("a line\n"), 0)
+	h := open(t, newFiles(false), p, func() source.Writer { return w }, 0)
+	go h.Write(t.Context(), []byte("line\n"), 0)
 	<-w.writing
 	var closed atomic.Bool
 	go func() { closed.Store(h.Flush(t.Context()) == 0) }()

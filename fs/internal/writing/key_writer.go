@@ -1,10 +1,11 @@
-package fs
+package writing
 
 import (
 	"context"
 	"errors"
 	"sync/atomic"
 
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/record"
@@ -13,51 +14,50 @@ import (
 // keyWriter writes the next value of a key. If the file only appends, its bytes follow the value that the key has when
 // the file is closed. So no >> undoes another one.
 type keyWriter struct {
-	ValueWriter
-	n *keyNode
+	source.ValueWriter
+	log source.KeyedTopic
+	key []byte
 	// h is the open file. Its mu guards the writer.
-	h *writeHandle
+	h *handle
 	// replaces is set once the file has done more than append.
 	replaces bool
-	// base is the record with whose value the new one begins, or nil. appended counts the bytes after that value.
-	base     *recordNode
+	// base is the record with whose value the new one begins. appended counts the bytes after that value.
+	base     keyRecord
 	appended atomic.Int64
 }
 
+// NewKeyWriter returns the writer for the file of a key.
+func NewKeyWriter(log source.KeyedTopic, key []byte) source.Writer {
+	return &keyWriter{ValueWriter: log.NewValueWriter(key), log: log, key: key}
+}
+
+// A keyRecord identifies a record of a key, and has the size of its value. It is zero if the key has none.
+type keyRecord struct {
+	exists       bool
+	partition    uint32
+	offset, size int64
+}
+
 // newest returns the newest record of the key, or nil.
-func (n *keyNode) newest() (*recordNode, error) {
-	r, err := n.record()
+func (w *keyWriter) newest() (source.Record, keyRecord, error) {
+	p, r, err := w.log.FindKey(w.key)
 	if errors.Is(err, logstore.ErrNoRecord) {
-		err = nil
+		return nil, keyRecord{}, nil
 	}
-	return r, err
-}
-
-func valueOf(ctx context.Context, r *recordNode) ([]byte, error) {
-	if r == nil {
-		return nil, nil
+	if err != nil {
+		return nil, keyRecord{}, err
 	}
-	return r.r.ReadPart(ctx, record.PartValue)
-}
-
-func sizeOf(r *recordNode) int64 {
-	if r == nil {
-		return 0
-	}
-	return r.size
+	size, err := r.PartSize(record.PartValue)
+	return r, keyRecord{true, p.ID(), r.Offset(), size}, err
 }
 
 // SetHost passes the host on.
-func (w *keyWriter) SetHost(host produce.Host) {
-	if hosted, ok := w.ValueWriter.(interface{ SetHost(produce.Host) }); ok {
-		hosted.SetHost(host)
-	}
-}
+func (w *keyWriter) SetHost(host produce.Host) { setHost(w.ValueWriter, host) }
 
 // Discard loses the value.
 func (w *keyWriter) Discard(cause error) error {
 	w.appended.Store(0)
-	if value, ok := w.ValueWriter.(discarder); ok {
+	if value, ok := w.ValueWriter.(hostedWriter); ok {
 		return value.Discard(cause)
 	}
 	return nil
@@ -97,42 +97,41 @@ func (w *keyWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 
 // checkSize returns an error unless the appends of all open files fit into one record. Shells would ignore that error at close(2).
 func (w *keyWriter) checkSize() error {
-	newest, err := w.n.newest()
+	_, newest, err := w.newest()
 	if err != nil {
 		return err
 	}
-	size := sizeOf(newest) + w.n.m.writing.appendedTo(w.h.file)
-	if size <= sizeOf(w.base)+w.appended.Load() {
+	var others int64
+	for _, o := range w.h.others(func(*handle) bool { return true }) {
+		others += o.w.(*keyWriter).appended.Load()
+	}
+	if newest.size+others <= w.base.size { // this writer has checked that size
 		return nil
 	}
-	return w.n.log.NewValueWriter(w.n.key).Truncate(size)
+	return w.log.NewValueWriter(w.key).Truncate(newest.size + others + w.appended.Load())
 }
 
 // rebase puts the key's newest value before the appended bytes.
 func (w *keyWriter) rebase(ctx context.Context) error {
-	newest, err := w.n.newest()
-	if err != nil || isSameRecord(newest, w.base) {
+	r, newest, err := w.newest()
+	if err != nil || newest == w.base {
 		return err
 	}
-	value, err := valueOf(ctx, newest)
+	var value []byte
+	if newest.exists {
+		value, err = r.ReadPart(ctx, record.PartValue)
+	}
 	if err != nil {
 		return err
 	}
 	appended := make([]byte, w.appended.Load())
-	w.ReadAt(appended, sizeOf(w.base))
+	w.ReadAt(appended, w.base.size)
 	if err := w.h.Hold(len(value) + len(appended)); err != nil {
 		return err
 	}
 	w.Begin(append(value, appended...))
 	w.base = newest
 	return nil
-}
-
-func isSameRecord(a, b *recordNode) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	return a.p.ID() == b.p.ID() && a.r.Offset() == b.r.Offset()
 }
 
 // FlushContext stores the value. Later appends continue it.
@@ -146,7 +145,7 @@ func (w *keyWriter) FlushContext(ctx context.Context) error {
 	if err := w.rebase(ctx); err != nil {
 		return err
 	}
-	if !w.Pending() && w.base != nil { // the file has only created the key, and another one has given it a value
+	if !w.Pending() && w.base.exists { // the file has only created the key, and another one has given it a value
 		return nil
 	}
 	return w.ValueWriter.FlushContext(ctx)
@@ -157,19 +156,9 @@ func (w *keyWriter) restart() {
 	if !w.h.appends.Load() { // the kernel's offsets go on
 		return
 	}
-	w.h.release()
-	w.ValueWriter = w.n.log.NewValueWriter(w.n.key)
+	_ = w.h.Hold(0) // only growth is refused
+	w.ValueWriter = w.log.NewValueWriter(w.key)
 	w.SetHost(w.h)
-	w.base = nil
+	w.base = keyRecord{}
 	w.replaces = false
-}
-
-// appendedTo returns how many bytes the open files of a key have appended, and not yet stored.
-func (w *writeHandles) appendedTo(file *writtenFile) (size int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for h := range file.open {
-		size += h.w.(*keyWriter).appended.Load()
-	}
-	return size
 }

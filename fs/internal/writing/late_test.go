@@ -1,36 +1,35 @@
-package fs
+package writing
 
 import (
-	"log/slog"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"klogfs/internal/schema"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 
 // hiddenWriter writes to a file of a store like a process in another PID namespace.
 type hiddenWriter struct {
-	t *testing.T
-	n *writeNode
-	p *logstore.Partition
+	t   *testing.T
+	all *Files
+	to  source.Partition
+	p   *logstore.Partition
 }
 
-func newHiddenWriter(t *testing.T, k kind) hiddenWriter {
+func newHiddenWriter(t *testing.T) hiddenWriter {
 	t.Helper()
 	store := teststore.Open(t, t.TempDir(), teststore.WithoutTimers(logstore.Options{}))
 	p := teststore.NewTopic(t, store, "t", nil)
-	m := &Mount{log: slog.New(slog.DiscardHandler)}
-	to := Local(store).Partitions(t.Context())[0]
-	return hiddenWriter{t, &writeNode{node: node{m: m}, to: to, open: m.newWriter(k, to, to, schema.ID{})}, p}
+	return hiddenWriter{t, newFiles(false), local.New(store).Partitions(t.Context())[0], p}
 }
 
 // write opens, writes and closes, but sends no Release.
-func (w hiddenWriter) write(text string) *writeHandle {
-	h := w.n.handle(w.t.Context(), syscall.O_WRONLY)
+func (w hiddenWriter) write(text string) Handle {
+	h := open(w.t, w.all, w.to, func() source.Writer { return w.to.NewLineWriter(logstore.FormatValues) }, 0)
 	_, errno := h.Write(w.t.Context(), []byte(text), 0)
 	if errno != 0 || h.Flush(w.t.Context()) != 0 {
 		w.t.Errorf("writing %q has failed", text)
@@ -42,7 +41,7 @@ func (w hiddenWriter) write(text string) *writeHandle {
 // The line of a file that has stayed open holds up nobody, and isn't stored.
 func TestLateLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newHiddenWriter(t, kindWrite)
+		w := newHiddenWriter(t)
 		first := w.write("a")
 		go w.write("b\n")
 		synctest.Wait()
@@ -52,7 +51,7 @@ func TestLateLines(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.write("c")
 		w.write("d")
-		w.n.m.finishLate()
+		w.all.FinishLate(false)
 		if got := teststore.Text(t, w.p, logstore.FormatValues); got != "a\nb\nc\nd\n" {
 			t.Errorf("the values are %q", got)
 		}
@@ -62,9 +61,9 @@ func TestLateLines(t *testing.T) {
 // TestEmptyBlobAtUnmount checks that an empty blob is stored even if an unmount drops its Release.
 func TestEmptyBlobAtUnmount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newHiddenWriter(t, kindWriteBlob)
-		errno := w.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_TRUNC).Flush(t.Context())
-		w.n.m.finishLate()
+		w := newHiddenWriter(t)
+		errno := open(t, w.all, w.to, func() source.Writer { return w.to.NewValueWriter(nil) }, syscall.O_TRUNC).Flush(t.Context())
+		w.all.FinishLate(false)
 		if got := teststore.Text(t, w.p, logstore.FormatValues); errno != 0 || got != "\n" {
 			t.Errorf("close returned %v, and the values are %q", errno, got)
 		}
@@ -73,9 +72,8 @@ func TestEmptyBlobAtUnmount(t *testing.T) {
 
 // TestEachCloseFails checks that the writer gets the error even if the close of its child has lost the record.
 func TestEachCloseFails(t *testing.T) {
-	w := newHiddenWriter(t, kindWriteBlob)
-	w.n.open = func() Writer { return w.p.NewBatchWriter() }
-	h := w.n.handle(t.Context(), syscall.O_WRONLY)
+	w := newHiddenWriter(t)
+	h := open(t, w.all, w.to, func() source.Writer { return w.p.NewBatchWriter() }, 0)
 	if _, errno := h.Write(t.Context(), []byte{0, 0}, 0); errno != 0 {
 		t.Fatal(errno)
 	}

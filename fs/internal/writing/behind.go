@@ -1,4 +1,4 @@
-package fs
+package writing
 
 import (
 	"bytes"
@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"klogfs/logstore"
@@ -18,6 +18,8 @@ const (
 	// The lines that wait for those in flight have up to leastBehind bytes at first, and up to mostBehind if the cluster is
 	// fast. They are produced together, within one time limit. mostBehind makes two batches.
 	leastBehind, mostBehind = 128 << 10, 7 << 18
+	// largestWrite is the most that the kernel passes on at a time.
+	largestWrite = 1 << 20
 	// behindLinger is how long a few lines wait for more, as with linger.ms of Kafka's producer.
 	behindLinger = 5 * time.Millisecond
 	// behindRefusals is how many writes get an error. The kernel may turn the first one into a short count.
@@ -37,11 +39,12 @@ type writeBehind struct {
 	ahead int
 	// report logs the error at once, because the file may stay open for long.
 	report func(error)
+	errno  func(error) syscall.Errno
 	// hurry ends the wait for more lines.
 	hurry chan struct{}
 
 	mu     sync.Mutex
-	memory memoryShare
+	memory Share
 	// lastTaken and lastStored are numbers of lines in the input.
 	lastTaken, lastStored int64
 	// waiting is what comes after the lines in flight. Of the taken bytes, stored are done.
@@ -67,22 +70,23 @@ type writeBehind struct {
 
 // behindHost is the produce.Host of a file with a writeBehind.
 type behindHost struct {
-	*writeHandle
+	*lines
 	*writeBehind
 }
 
 // startBehind lets the writes to a file return before their lines are stored. It returns the host for its writer.
-func (h *writeHandle) startBehind() produce.Host {
-	storing := h.n.open().(*produce.LineWriter)
+func (h *lines) startBehind() produce.Host {
+	storing := h.node.NewWriter().(*produce.LineWriter)
 	h.behind = &writeBehind{
-		encode: func(lines []byte) (*produce.Encoded, error) {
+		encode: func(text []byte) (*produce.Encoded, error) {
 			h.prepare(context.Background())
-			return storing.Encode(lines)
+			return storing.Encode(text)
 		},
 		report: func(err error) { h.report("append", err) },
-		room:   leastBehind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &h.n.m.memory},
+		errno:  h.all.mount.Errno,
+		room:   leastBehind, hurry: make(chan struct{}, 1), memory: h.all.mount.NewShare(false),
 		progress: make(chan struct{}),
-		ahead:    chunksAhead(h.n.to),
+		ahead:    chunksAhead(h.node.To),
 	}
 	return behindHost{h, h.behind}
 }
@@ -112,7 +116,7 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 		w.running = true
 		go w.run()
 	}
-	if len(w.waiting) >= min(w.room, optimalIO) {
+	if len(w.waiting) >= min(w.room, largestWrite) {
 		w.endLinger()
 	}
 	if w.memory.Hold(int(w.taken-w.stored)) != nil {
@@ -152,8 +156,8 @@ func growBehind(b []byte, size int) []byte {
 	if b == nil {
 		b = (*behindBuffers.Get().(*[]byte))[:0]
 	}
-	if needed := len(b) + size; needed > cap(b) && needed > optimalIO {
-		return append(make([]byte, 0, max(needed, mostBehind+optimalIO)), b...)
+	if needed := len(b) + size; needed > cap(b) && needed > largestWrite {
+		return append(make([]byte, 0, max(needed, mostBehind+largestWrite)), b...)
 	}
 	return b
 }
@@ -209,9 +213,37 @@ func (w *writeBehind) notify() {
 	w.progress = make(chan struct{})
 }
 
-// finishBehind waits for the lines that open files have taken, because the store is closed next.
-func (m *Mount) finishBehind() {
-	handles := slices.DeleteFunc(m.writing.all(), func(h *writeHandle) bool { return h.behind == nil })
+// awaitBehind returns when the complete lines of earlier writes are stored.
+func (h *lines) awaitBehind(ctx context.Context, operation string) syscall.Errno {
+	if h.behind == nil {
+		return 0
+	}
+	return h.all.mount.Fail(operation, h.node.Path, h.behind.wait(ctx))
+}
+
+// writingBehind returns the handles that write behind.
+func (all *Files) writingBehind() (behind []*lines) {
+	for _, h := range all.handles() {
+		if h, ok := h.kind.(*lines); ok && h.behind != nil {
+			behind = append(behind, h)
+		}
+	}
+	return behind
+}
+
+// AwaitBehind waits for the lines that the matching files have taken. It returns the first error.
+func (all *Files) AwaitBehind(ctx context.Context, matches func(*Node) bool) (errno syscall.Errno) {
+	for _, h := range all.writingBehind() {
+		if matches(&h.node) {
+			errno = cmp.Or(errno, h.awaitBehind(ctx, "fsync"))
+		}
+	}
+	return errno
+}
+
+// FinishBehind waits for the lines that open files have taken, because the store is closed next.
+func (all *Files) FinishBehind() {
+	handles := all.writingBehind()
 	for _, h := range handles {
 		h.behind.refuseMore()
 	}

@@ -1,15 +1,13 @@
-package fs
+package writing
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"syscall"
 
-	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore/produce"
 )
@@ -30,18 +28,18 @@ func (f *failures) setLast(err error) {
 }
 
 // errno reports an error, and returns its errno.
-func (h *writeHandle) errno(operation string, err error) syscall.Errno {
+func (h *handle) errno(operation string, err error) syscall.Errno {
 	h.report(operation, err)
-	return toErrno(err)
+	return h.all.mount.Errno(err)
 }
 
 // report names in the log and in the file errors what was not stored. Writes that fail one after the other for one cause
 // share a line. The first line of a file outlasts its later ones.
-func (h *writeHandle) report(operation string, err error) {
+func (h *handle) report(operation string, err error) {
 	if err == nil {
 		return
 	}
-	path := h.n.Path(nil)
+	path := h.node.Path
 	kind := fmt.Sprint(path, err)
 	if lost, ok := errors.AsType[*produce.LostLines](err); ok {
 		kind = kindOfLoss(path, lost)
@@ -52,8 +50,7 @@ func (h *writeHandle) report(operation string, err error) {
 	}
 	first := h.failures.first
 	h.failures.mu.Unlock()
-	h.n.m.logFailure(operation, path, err)
-	h.n.m.errors.addKeeping(kind, path+": "+withRemedy(err), first)
+	h.all.mount.Report(operation, path, err, kind, first)
 }
 
 func kindOfLoss(path string, lost *produce.LostLines) string {
@@ -61,14 +58,12 @@ func kindOfLoss(path string, lost *produce.LostLines) string {
 }
 
 // Amend replaces an error's line in the file errors, after a repeated write has stored some of its lines.
-func (h *writeHandle) Amend(lost *produce.LostLines, outcome string) {
-	path := h.n.Path(nil)
-	h.n.m.log.Warn("a failed write was repeated", slog.String("name", path), slog.String("cause", outcome))
-	h.n.m.errors.add(kindOfLoss(path, lost), fmt.Sprintf("%s: %v at first; %s", path, lost, outcome))
+func (h *lines) Amend(lost *produce.LostLines, outcome string) {
+	h.all.mount.Amend(h.node.Path, lost, kindOfLoss(h.node.Path, lost), outcome)
 }
 
-// Ioctl answers tree.AskFailure.
-func (h *writeHandle) Ioctl(_ context.Context, request uint32, _ uint64, _, out []byte) (int32, syscall.Errno) {
+// Ioctl answers tree.AskFailure, with which klogfs produce learns the cause of an errno.
+func (h *handle) Ioctl(_ context.Context, request uint32, _ uint64, _, out []byte) (int32, syscall.Errno) {
 	if request != tree.AskFailure {
 		return 0, syscall.ENOTTY
 	}
@@ -80,10 +75,10 @@ func (h *writeHandle) Ioctl(_ context.Context, request uint32, _ uint64, _, out 
 		last = lost.Err
 	}
 	if last != nil {
-		failure.Reason = usertext.Escape(usertext.Clip(withRemedy(last), errorLineBytes))
+		failure.Reason = h.all.mount.Explain(last)
 	}
 	answer, err := json.Marshal(failure)
-	return int32(copy(out, answer)), toErrno(err)
+	return int32(copy(out, answer)), h.all.mount.Errno(err)
 }
 
 // isInDoubt reports whether a write that has failed may have stored records that it hasn't counted.

@@ -1,4 +1,4 @@
-package fs
+package writing
 
 import (
 	"bytes"
@@ -9,13 +9,14 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/source"
 	"klogfs/logstore/produce"
 )
 
 // chunksAhead returns how many chunks may be in flight while the next one is encoded. Three fill the window of a partition, so
 // only several partitions gain from another one.
-func chunksAhead(to Target) int {
-	if topic, ok := to.(TopicLog); ok && len(topic.Partitions()) > 1 {
+func chunksAhead(to source.Target) int {
+	if topic, ok := to.(source.TopicLog); ok && len(topic.Partitions()) > 1 {
 		return 4
 	}
 	return 3
@@ -130,7 +131,7 @@ func (w *writeBehind) store(c behindChunk) {
 	if w.cause != nil && w.inFlight == 0 {
 		w.stop()
 	}
-	_ = w.memory.Hold(min(int(w.taken-w.stored), w.memory.size)) // only growth is refused
+	_ = w.memory.Hold(int(w.taken - w.stored)) // if that is more than it has, Queue waits already
 	w.notify()
 }
 
@@ -153,7 +154,7 @@ func (w *writeBehind) stop() {
 		stored = "no line was stored"
 	}
 	cause := w.cause
-	if toErrno(cause) == syscall.EAGAIN { // some programs would try again for ever
+	if w.errno(cause) == syscall.EAGAIN { // some programs would try again for ever
 		cause = errors.New(cause.Error())
 	}
 	w.err = fmt.Errorf("%w; %s", cause, stored)

@@ -1,9 +1,8 @@
-package fs
+package writing
 
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -56,11 +55,18 @@ func (l *gatedLog) StoreBatches(_ context.Context, data []byte, batches []segmen
 	return len(batches), nil
 }
 
-func openBehind(t *testing.T, flags uint32) (*writeHandle, *gatedLog) {
-	l := &gatedLog{config: config.NewTopic(nil, nil, batch.CodecNone), results: make(chan error)}
-	m := &Mount{log: slog.New(slog.DiscardHandler), opts: Options{WriteBehind: true}}
-	n := &writeNode{node: node{m: m}, to: &fakePartition{}, open: func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }}
-	return n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND|flags), l
+func newGatedLog() *gatedLog {
+	return &gatedLog{config: config.NewTopic(nil, nil, batch.CodecNone), results: make(chan error)}
+}
+
+func openBehind(t *testing.T, flags uint32) (*lines, *gatedLog) {
+	l := newGatedLog()
+	return openBehindOn(t, &fakeTarget{}, l, flags), l
+}
+
+func openBehindOn(t *testing.T, to source.Target, log produce.Target, flags uint32) *lines {
+	newWriter := func() source.Writer { return produce.NewLineWriter(log, logstore.FormatValues) }
+	return open(t, newFiles(true), to, newWriter, syscall.O_APPEND|flags).(*lines)
 }
 
 // waitsFor checks that a call returns only after the result of a write, and returns its errno.
@@ -75,44 +81,41 @@ func waitsFor(t *testing.T, w *gatedLog, result error, call func() syscall.Errno
 	return <-errno
 }
 
-func writeText(t *testing.T, h *writeHandle, text string) syscall.Errno {
-	_, errno := h.Write(t.Context(), []byte(text), 0)
+func writeText(h *lines, text string) syscall.Errno {
+	_, errno := h.Write(context.Background(), []byte(text), 0)
 	return errno
 }
 
 func TestWriteBehindWaits(t *testing.T) {
-	for name, call := range map[string]func(*writeHandle) syscall.Errno{
-		"close":   func(h *writeHandle) syscall.Errno { return h.Flush(context.Background()) },
-		"release": func(h *writeHandle) syscall.Errno { return h.Release(context.Background()) },
-		"fsync":   func(h *writeHandle) syscall.Errno { return h.Fsync(context.Background(), 0) },
-		"the end of the mount": func(h *writeHandle) syscall.Errno {
-			h.n.m.finishBehind()
-			if errno := writeText(t, h, "late\n"); errno == 0 {
+	for name, call := range map[string]func(*lines) syscall.Errno{
+		"close":   func(h *lines) syscall.Errno { return h.Flush(context.Background()) },
+		"release": func(h *lines) syscall.Errno { return h.Release(context.Background()) },
+		"fsync":   func(h *lines) syscall.Errno { return h.Fsync(context.Background(), 0) },
+		"the end of the mount": func(h *lines) syscall.Errno {
+			h.all.FinishBehind()
+			if errno := writeText(h, "late\n"); errno == 0 {
 				t.Error("a write after the end of the mount succeeds")
 			}
-			return toErrno(h.behind.err)
+			return h.fakeMount().Errno(h.behind.err)
 		},
-		"fsync of the root": func(h *writeHandle) syscall.Errno {
-			root := &rootNode{}
-			root.m = h.n.m
-			return root.Fsync(context.Background(), nil, 0)
+		"fsync of another file": func(h *lines) syscall.Errno {
+			return h.all.AwaitBehind(context.Background(), func(*Node) bool { return true })
 		},
-		"fsync of another file": func(h *writeHandle) syscall.Errno { return h.n.Fsync(context.Background(), nil, 0) },
 	} {
 		// A program would repeat a call after EAGAIN, but the file has stopped.
 		for result, want := range map[error]syscall.Errno{nil: 0, source.ErrDenied: syscall.EACCES, source.ErrTooFewReplicas: syscall.EIO} {
 			fixture.Synctest(t, func(t *testing.T) {
 				h, w := openBehind(t, 0)
-				if a, b := writeText(t, h, "a\n"), writeText(t, h, "b\n"); a != 0 || b != 0 {
+				if a, b := writeText(h, "a\n"), writeText(h, "b\n"); a != 0 || b != 0 {
 					t.Fatalf("the writes: %v, %v", a, b)
 				}
 				if got := waitsFor(t, w, result, func() syscall.Errno { return call(h) }); got != want {
 					t.Errorf("%s after %v: got %v, want %v", name, result, got, want)
 				}
-				if result == nil && !slices.Equal(w.records, []string{"a", "b"}) || result != nil && writeText(t, h, "c\n") != want {
+				if result == nil && !slices.Equal(w.records, []string{"a", "b"}) || result != nil && writeText(h, "c\n") != want {
 					t.Errorf("%s after %v: the log has %q, or the file goes on", name, result, w.records)
 				}
-				if used := h.n.m.memory.used; used != 0 {
+				if used := h.fakeMount().used; used != 0 {
 					t.Errorf("%s after %v: %d bytes are still held", name, result, used)
 				}
 			})
@@ -124,17 +127,17 @@ func TestWriteBehindWaits(t *testing.T) {
 func TestWriteBehindLimits(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		h, w := openBehind(t, syscall.O_DSYNC)
-		waitsFor(t, w, nil, func() syscall.Errno { return writeText(t, h, "O_DSYNC\n") })
+		waitsFor(t, w, nil, func() syscall.Errno { return writeText(h, "O_DSYNC\n") })
 
 		h, w = openBehind(t, 0)
-		h.n.m.memory.used = openMemoryLimit + openMemoryReserve
-		waitsFor(t, w, nil, func() syscall.Errno { return writeText(t, h, "no memory\n") })
+		h.fakeMount().isFull = true
+		waitsFor(t, w, nil, func() syscall.Errno { return writeText(h, "no memory\n") })
 
 		h, w = openBehind(t, 0)
 		full := strings.Repeat("x", leastBehind-1) + "\n"
-		writeText(t, h, full) // in flight
-		writeText(t, h, full)
-		if got := waitsFor(t, w, errors.New("lost"), func() syscall.Errno { return writeText(t, h, "too much\n") }); got != syscall.EIO {
+		writeText(h, full) // in flight
+		writeText(h, full)
+		if got := waitsFor(t, w, errors.New("lost"), func() syscall.Errno { return writeText(h, "too much\n") }); got != syscall.EIO {
 			t.Errorf("the write that waits for room: %v", got)
 		}
 	})
@@ -144,7 +147,7 @@ func TestWriteBehindLimits(t *testing.T) {
 func TestWriteBehindOfKilledWriter(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		h, w := openBehind(t, 0)
-		writeText(t, h, "a\n")
+		writeText(h, "a\n")
 		killed, kill := context.WithCancel(t.Context())
 		kill()
 		if got := h.Flush(killed); got != syscall.EINTR {
@@ -162,14 +165,14 @@ func TestWriteBehindOfBadLine(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		h, w := openBehind(t, 0)
 		w.config.MaxMessageBytes = 1000
-		if good, bad := writeText(t, h, "a\n"), writeText(t, h, strings.Repeat("x", 950)+"\n"); good != 0 || bad != syscall.EMSGSIZE {
+		if good, bad := writeText(h, "a\n"), writeText(h, strings.Repeat("x", 950)+"\n"); good != 0 || bad != syscall.EMSGSIZE {
 			t.Fatalf("the writes: %v, %v", good, bad)
 		}
-		if errno := waitsFor(t, w, nil, func() syscall.Errno { return writeText(t, h, "b\n") }); errno != 0 {
+		if errno := waitsFor(t, w, nil, func() syscall.Errno { return writeText(h, "b\n") }); errno != 0 {
 			t.Fatalf("the line after the bad one: %v", errno)
 		}
 		w.results <- nil
-		writeText(t, h, "c\n")
+		writeText(h, "c\n")
 		errno := waitsFor(t, w, source.ErrDenied, func() syscall.Errno { return h.Flush(t.Context()) })
 		if errno != syscall.EACCES || !slices.Equal(w.records, []string{"a", "b"}) || !strings.HasSuffix(h.behind.err.Error(), "stored up to line 3") {
 			t.Errorf("the log has %q, and the error is %v", w.records, h.behind.err)
@@ -181,16 +184,16 @@ func TestWriteBehindOfBadLine(t *testing.T) {
 func TestWriteBehindGoesOn(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		h, w := openBehind(t, 0)
-		writeText(t, h, "a\n")
+		writeText(h, "a\n")
 		w.results <- source.ErrDenied
 		synctest.Wait()
-		got := []syscall.Errno{writeText(t, h, "b\n"), writeText(t, h, "b\nc\n"), writeText(t, h, "b\nc\nd\n")}
+		got := []syscall.Errno{writeText(h, "b\n"), writeText(h, "b\nc\n"), writeText(h, "b\nc\nd\n")}
 		got = append(got, waitsFor(t, w, nil, func() syscall.Errno { return h.Flush(t.Context()) }))
 		want := []syscall.Errno{syscall.EACCES, syscall.EACCES, 0, syscall.EACCES}
 		if !slices.Equal(got, want) || !slices.Equal(w.records, []string{"b", "c", "d"}) {
 			t.Errorf("got %v, and the log has %q", got, w.records)
 		}
-		if first := h.n.m.errors.lines[0].text; !strings.Contains(first, "line 1 was not stored") {
+		if first := h.fakeMount().reported[0]; !strings.Contains(first, "line 1 was not stored") {
 			t.Errorf("errors has %q", first)
 		}
 	})
@@ -222,12 +225,11 @@ func (l *sendingLog) SendBatches(data []byte, batches []segment.Batch, now int64
 func TestWriteBehindInFlight(t *testing.T) {
 	for later, want := range map[error]string{source.ErrDenied: "no line was stored", produce.ErrUnconfirmed: "perhaps some of the later lines"} {
 		fixture.Synctest(t, func(t *testing.T) {
-			other, gated := openBehind(t, syscall.O_DSYNC)
+			gated := newGatedLog()
 			l := &sendingLog{gatedLog: gated}
-			other.n.open = func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }
-			h := other.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND)
+			h := openBehindOn(t, &fakeTarget{}, l, 0)
 			for _, line := range slices.Repeat([]string{"a\n"}, h.behind.ahead+2) {
-				writeText(t, h, line)
+				writeText(h, line)
 				<-time.After(2 * behindLinger)
 			}
 			for range h.behind.ahead {
@@ -243,31 +245,28 @@ func TestWriteBehindInFlight(t *testing.T) {
 
 // topicOfSize is a topic that only has some partitions.
 type topicOfSize struct {
-	Target
+	source.Target
 	size int
 }
 
 func (t topicOfSize) Refused() *partition.RefusedLine { return nil }
-func (t topicOfSize) Partitions() []Partition         { return make([]Partition, t.size) }
+func (t topicOfSize) Partitions() []source.Partition  { return make([]source.Partition, t.size) }
 
 // TestWriteBehindWindow counts the chunks that are sent while the cluster answers none.
 func TestWriteBehindWindow(t *testing.T) {
 	for name, c := range map[string]struct {
-		to   Target
+		to   source.Target
 		want int32
 	}{
-		"a partition":       {&fakePartition{}, 4},
-		"a topic with one":  {topicOfSize{&fakePartition{}, 1}, 4},
-		"a topic with many": {topicOfSize{&fakePartition{}, 64}, 5},
+		"a partition":       {&fakeTarget{}, 4},
+		"a topic with one":  {topicOfSize{&fakeTarget{}, 1}, 4},
+		"a topic with many": {topicOfSize{&fakeTarget{}, 64}, 5},
 	} {
 		fixture.Synctest(t, func(t *testing.T) {
-			other, gated := openBehind(t, syscall.O_DSYNC)
-			l := &sendingLog{gatedLog: gated}
-			other.n.to = c.to
-			other.n.open = func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }
-			h := other.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND)
+			l := &sendingLog{gatedLog: newGatedLog()}
+			h := openBehindOn(t, c.to, l, 0)
 			for range 10 {
-				writeText(t, h, "a\n")
+				writeText(h, "a\n")
 				<-time.After(2 * behindLinger)
 			}
 			if got := l.sent.Load(); got != c.want {

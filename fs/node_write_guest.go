@@ -40,15 +40,15 @@ func (m *Mount) admitGuest(ctx context.Context, file gofs.StableAttr, flags uint
 	if user == nil || flags&syscall.O_APPEND != 0 || kernel.Thread(ctx).Program().Use == caller.Lists {
 		return false
 	}
-	known := m.guests.has(ctx, file.Ino)
-	m.guests.add(ctx, file.Ino)
+	known := m.writing.Guests.Has(ctx, file.Ino)
+	m.writing.Guests.Add(ctx, file.Ino)
 	return !known
 }
 
 // guestOf returns the guest for a lookup, or nil.
 func (m *Mount) guestOf(ctx context.Context, file gofs.StableAttr) *guest {
 	user := m.otherWriter(ctx)
-	if user == nil || !m.guests.has(ctx, file.Ino) {
+	if user == nil || !m.writing.Guests.Has(ctx, file.Ino) {
 		return nil
 	}
 	return &guest{user.Uid, inGroup(user, m.opts.GID)}

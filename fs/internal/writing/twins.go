@@ -1,4 +1,4 @@
-package fs
+package writing
 
 import (
 	"time"
@@ -11,14 +11,14 @@ import (
 // /proc tells which node a descriptor belongs to, but not which open file. So no process gets two open files on one node:
 // its second open gets ESTALE, the kernel looks up the name again, and that lookup returns a node that nobody else gets.
 // Unrelated processes share a node, whose name the kernel caches. All nodes of a file have the same inode number and
-// the same locks.
+// the same locks. Threads of Python and Java open a file twice, and so does a shell with `exec 3>> write; echo >> write`.
 //
 // A path that leads to the node without a lookup, such as /dev/stdout, can't get another node. Its record may end only
 // at Release.
 
 // hasTwin reports whether the process that opens a file has another open file on its node.
-func (h *writeHandle) hasTwin() bool {
-	others := h.n.m.writing.othersOnNode(h)
+func (h *handle) hasTwin() bool {
+	others := h.others(h.isOnNodeOf)
 	if len(others) == 0 || h.by.Opener == 0 {
 		return false
 	}
@@ -29,14 +29,14 @@ func (h *writeHandle) hasTwin() bool {
 		}
 		hasOpened = hasOpened || o.by.Process == h.by.Process
 	}
-	opener := nodeOpener{h.n.StableAttr(), h.by.Process, h.by.Mode}
+	opener := nodeOpener{h.node.ID, h.by.Process, h.by.Mode}
 	const sameProcess = time.Second // IDs are used again
-	if !hasOpened && h.n.m.inheritedNothing.Within(sameProcess, opener) {
+	if !hasOpened && h.all.inheritedNothing.Within(sameProcess, opener) {
 		return false
 	}
 	open, _ := h.by.Search(h.by.Opener) // without a view of the descriptors, another node wouldn't help
 	if !open {
-		h.n.m.inheritedNothing.Add(opener)
+		h.all.inheritedNothing.Add(opener)
 	}
 	return open
 }
@@ -48,33 +48,23 @@ type nodeOpener struct {
 	mode    uint32
 }
 
-// othersOnNode returns the other handles of a handle's node.
-func (w *writeHandles) othersOnNode(h *writeHandle) (others []*writeHandle) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for o := range h.file.open {
-		if o != h && o.n == h.n {
-			others = append(others, o)
-		}
-	}
-	return others
-}
+func (h *handle) isOnNodeOf(o *handle) bool { return o.node.ID == h.node.ID }
 
-// leaveNode makes later lookups return another node than that of a handle. So a shell that keeps the file open doesn't
+// leaveNode makes later lookups of a file return another node. So a shell that keeps the file open doesn't
 // get ESTALE for each echo.
-func (w *writeHandles) leaveNode(h *writeHandle) {
-	next := h.n.m.nodes.unique(h.file.id)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	h.file.node = next
+func (all *Files) leaveNode(f *file) {
+	next := all.mount.UniqueNode(f.id)
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	f.node = next
 }
 
-// sharedNode returns the identity of the node that the lookups of a file share.
-func (w *writeHandles) sharedNode(file gofs.StableAttr) gofs.StableAttr {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if f := w.files[file]; f != nil {
+// SharedNode returns the identity of the node that the lookups of a file share.
+func (all *Files) SharedNode(id gofs.StableAttr) gofs.StableAttr {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if f := all.files[id]; f != nil {
 		return f.node
 	}
-	return file
+	return id
 }

@@ -1,0 +1,47 @@
+package writing
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"syscall"
+	"time"
+)
+
+// expectRelease notes that the file may have been closed for the last time, and that only Release can store its record.
+// Readers, the next writer and an unmount must not overtake that.
+func (h *handle) expectRelease() {
+	h.closedAt.Store(new(time.Now()))
+	h.all.opts.Releases.Expect(&h.release, h.node.topic())
+}
+
+// expectNoRelease notes that the file was released, or is still in use.
+func (h *handle) expectNoRelease() {
+	if h.closedAt.Swap(nil) != nil {
+		h.all.opts.Releases.End(&h.release)
+	}
+}
+
+// FinishLate stores the records of the files that were closed just before the unmount, which drops queued requests.
+// If the connection was aborted instead, the files may still be open, and their records unfinished.
+func (all *Files) FinishLate(aborted bool) {
+	const justBefore = time.Second
+	ended := time.Now()
+	closedAt := map[*handle]time.Time{}
+	for _, h := range all.handles() {
+		if at := h.closedAt.Load(); at != nil {
+			closedAt[h] = *at
+		}
+	}
+	inOrder := slices.SortedFunc(maps.Keys(closedAt), func(a, b *handle) int { return closedAt[a].Compare(closedAt[b]) })
+	for _, h := range inOrder {
+		if aborted || ended.Sub(closedAt[h]) > justBefore {
+			h.mu.Lock()
+			h.discard(fmt.Errorf("the mount has ended before the file was closed: %w", syscall.ENOTCONN))
+			h.mu.Unlock()
+			continue
+		}
+		_ = h.kind.Release(context.Background()) // it logs its error
+	}
+}
