@@ -133,8 +133,12 @@ func (f *File) isLeftToShell(thread ID) bool {
 
 // search looks for descriptors in the process of a closing thread, in the one that used the file last, and in their
 // ancestors up to the opener.
+//
+// It looks twice wherever another thread runs. That one may just move its descriptor, as shells do for a redirection, so that
+// the first look misses it. It can't do so again, because its close waits for this one.
 func (f *File) search(thread ID) State {
-	if !thread.IsVisible() {
+	isVisible, isAlone := thread.look()
+	if !isVisible {
 		return f.guessed(GuessHidden)
 	}
 	f.closing.Lock()
@@ -149,8 +153,12 @@ func (f *File) search(thread ID) State {
 			}
 			searched = append(searched, process)
 			open, err := f.IsOpenIn(process)
-			if !open && err == nil && (from != thread || i > 0) {
-				// That process runs, and may just have moved its descriptor. It can't do so again: its close waits for this one.
+			isOwn := from == thread && i == 0
+			switch {
+			case open, err != nil, isOwn && isAlone:
+			case isOwn: // the process has no descriptors in /proc once its main thread has ended
+				open, err = f.IsOpenIn(thread)
+			default:
 				open, err = f.IsOpenIn(process)
 			}
 			if open {

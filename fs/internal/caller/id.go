@@ -16,8 +16,16 @@ type ID uint32
 
 // IsVisible reports whether klogfs may look at a thread in /proc.
 func (id ID) IsVisible() bool {
+	isVisible, _ := id.look()
+	return isVisible
+}
+
+// look is like IsVisible. It also reports whether the thread is the only one of its process.
+func (id ID) look() (isVisible, isAlone bool) {
+	const linksWithOneThread = 3
 	var stat syscall.Stat_t
-	return id != 0 && syscall.Stat(id.path("status"), &stat) == nil
+	isVisible = id != 0 && syscall.Stat(id.path("task"), &stat) == nil
+	return isVisible, stat.Nlink == linksWithOneThread
 }
 
 // Process returns the process of a thread, or the thread itself if klogfs can't see it.

@@ -38,7 +38,8 @@ func (h *handle) endsRecord(thread caller.ID) bool {
 		h.expectRelease()
 	case caller.StillOpen, caller.LastClose:
 	}
-	return state == caller.LastClose
+	// A write that has arrived meanwhile proves that the file is open. Closes don't wait while it does, so the search may be wrong.
+	return state == caller.LastClose && h.writes.Load() == 0
 }
 
 // discard loses the unfinished record, and names it in the file errors. The caller must hold mu.
