@@ -216,7 +216,7 @@ type keyNode struct {
 
 // version returns the identity of the node, which is different for each record of the key.
 func (n *keyNode) version(ctx context.Context) gofs.StableAttr {
-	if kernel.Of(ctx).IsRetry {
+	if r := kernel.Of(ctx); r.IsRetry || r.Thread() == 0 { // only the node can tell which open file a hidden caller has
 		return n.m.nodes.unique(n.id)
 	}
 	id := n.guest.identify(n.id)
@@ -250,9 +250,9 @@ func (n *keyNode) attr(a *fuse.Attr) {
 }
 
 // Getattr returns the attributes.
-func (n *keyNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+func (n *keyNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	n.attr(&out.Attr)
-	return 0
+	return n.showOwnSize(ctx, &out.Attr)
 }
 
 // Setattr works as for any file that produces. If the file isn't open, truncating it to 0 writes
@@ -312,22 +312,14 @@ func (n *keyNode) lookUpAgain() syscall.Errno {
 	return syscall.ESTALE
 }
 
-// openToWrite opens the file for writing. Without O_TRUNC, as with >>, the new value starts with
-// the present one.
+// openToWrite opens the file for writing.
 func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
 	if errno := n.m.nodes.write(ctx, n.StableAttr(), flags); errno != 0 {
 		n.m.admitGuest(ctx, n.id, flags) // the kernel looks up the name again only once
 		return nil, 0, errno
 	}
 	n.m.writing.CheckKeys(ctx, n.log, path.Dir(n.path))
-	h, fuseFlags, errno := n.writeNode.Open(ctx, flags)
-	if errno != 0 || flags&syscall.O_TRUNC != 0 {
-		return h, fuseFlags, errno
-	}
-	if err := writing.Load(ctx, h.(writing.Handle)); err != nil {
-		return nil, 0, n.m.errno("open key", n.name, err)
-	}
-	return h, fuseFlags, 0
+	return n.writeNode.Open(ctx, flags)
 }
 
 // keyHandle is a value that is open for reading.

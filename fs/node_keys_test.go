@@ -34,17 +34,25 @@ type fakeValueWriter struct{ ValueWriter }
 
 func (fakeValueWriter) Begin([]byte) {}
 
-// TestAppendToDamagedValue checks that a key doesn't count as open after its value couldn't be opened
-// with >>. Otherwise, the file would still exist after the key was deleted.
+func (fakeValueWriter) Pending() bool { return false }
+
+// TestAppendToDamagedValue checks that each write of >> fails if the key's value can't be read, and that nothing is stored.
 func TestAppendToDamagedValue(t *testing.T) {
 	m := &Mount{log: slog.New(slog.DiscardHandler)}
 	m.writing = writing.New(forWriting{m}, writing.Options{Releases: &m.releases})
 	keys := &keysNode{dirNode: dirNode{node: node{m: m}}, log: damagedTopic{p: &fakePartition{}}}
 	f := keys.file(t.Context(), "k", []byte("k"))
-	if _, _, errno := f.Open(context.Background(), syscall.O_WRONLY|syscall.O_APPEND); errno != syscall.EIO {
-		t.Errorf("open returned %v", errno)
+	opened, _, errno := f.Open(t.Context(), syscall.O_WRONLY|syscall.O_APPEND)
+	if errno != 0 {
+		t.Fatal(errno)
 	}
-	if m.writing.IsOpen(f.id) {
-		t.Error("the file still counts as open")
+	h := opened.(writing.Handle)
+	for range 2 {
+		if _, errno := h.Write(t.Context(), []byte("more"), 0); errno != syscall.EIO {
+			t.Errorf("a write returned %v", errno)
+		}
+	}
+	if errno := h.Release(t.Context()); errno != 0 || m.writing.IsOpen(f.id) {
+		t.Errorf("the close returned %v, or the file still counts as open", errno)
 	}
 }

@@ -97,6 +97,9 @@ func (n *writeNode) attr(ctx context.Context, a *fuse.Attr) {
 // Getattr returns the attributes. It notes the size, because the caller may append there.
 func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	n.attr(ctx, &out.Attr)
+	if errno := n.showOwnSize(ctx, &out.Attr); errno != 0 {
+		return errno
+	}
 	if h, ok := f.(writing.Handle); ok && kernel.Of(ctx).Seeks {
 		if end, ok := h.SeekEnd(); ok {
 			setSize(&out.Attr, end)
@@ -104,6 +107,15 @@ func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.At
 	}
 	n.m.writing.Show(ctx, n.id.Ino, int64(out.Size))
 	return 0
+}
+
+// showOwnSize sets the size of the value that the caller is writing, if there is one.
+func (n *writeNode) showOwnSize(ctx context.Context, a *fuse.Attr) syscall.Errno {
+	size, isOwn, err := n.m.writing.SizeFor(ctx, n.id, n.StableAttr())
+	if isOwn {
+		setSize(a, size)
+	}
+	return n.m.errno("stat", n.path, err)
 }
 
 // Setattr accepts what shells and tools do to a file that they write, and ignores it: truncation to 0

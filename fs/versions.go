@@ -20,7 +20,7 @@ type versions struct {
 	mu sync.Mutex
 	// readers counts the open files of a node that only read it.
 	readers map[gofs.StableAttr]int
-	// writers are threads that are about to truncate a file while others read it. They get
+	// writers are threads that are about to truncate a file while others read it, or to be shown another size. They get
 	// another node, because the kernel would also truncate what readers have mapped.
 	writers map[caller.ID]bool
 	// truncations counts the nodes that writers got.
@@ -86,7 +86,8 @@ func (v *versions) write(ctx context.Context, id gofs.StableAttr, flags uint32) 
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	thread := kernel.Thread(ctx)
-	if thread == 0 || v.readers[id] == 0 || flags&syscall.O_TRUNC == 0 || v.writers[thread] {
+	onlyAppends := flags&(syscall.O_ACCMODE|syscall.O_APPEND|syscall.O_TRUNC) == syscall.O_WRONLY|syscall.O_APPEND
+	if thread == 0 || v.readers[id] == 0 || onlyAppends || v.writers[thread] {
 		delete(v.writers, thread)
 		return 0
 	}

@@ -108,12 +108,38 @@ func (f *FS) GetLk(cancel <-chan struct{}, in *fuse.LkIn, out *fuse.LkOut) fuse.
 
 // SetLk takes or gives up a lock, or fails if another one is in the way.
 func (f *FS) SetLk(cancel <-chan struct{}, in *fuse.LkIn) fuse.Status {
-	return f.locks.try(cancel, f.requestedLock(in))
+	return f.setLock(cancel, in, f.locks.try)
 }
 
 // SetLkw is like SetLk, but waits.
 func (f *FS) SetLkw(cancel <-chan struct{}, in *fuse.LkIn) fuse.Status {
-	return f.locks.await(cancel, f.requestedLock(in))
+	return f.setLock(cancel, in, f.locks.await)
+}
+
+// setLock changes a lock. An open file that is a gofs.FileSetlker is told after it has got one, and with F_UNLCK before it
+// gives up an exclusive one. If that fails, the lock is changed all the same.
+func (f *FS) setLock(cancel <-chan struct{}, in *fuse.LkIn, change func(<-chan struct{}, lock) fuse.Status) fuse.Status {
+	tell := func(kind uint32) fuse.Status {
+		own := *in
+		own.Lk.Typ = kind
+		status := f.serve(newRequest(opLock, cancel, &in.InHeader), func(r *Request) fuse.Status { return f.tree.SetLk(r.Cancel, &own) })
+		if status == fuse.ENOTSUP {
+			return fuse.OK
+		}
+		return status
+	}
+	want := f.requestedLock(in)
+	var told fuse.Status
+	if f.locks.endsExclusive(want) {
+		told = tell(syscall.F_UNLCK)
+	}
+	if status := change(cancel, want); status != fuse.OK {
+		return status
+	}
+	if told == fuse.OK && want.Typ != syscall.F_UNLCK {
+		told = tell(want.Typ)
+	}
+	return told
 }
 
 func (f *FS) requestedLock(in *fuse.LkIn) lock {

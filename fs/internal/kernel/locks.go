@@ -69,6 +69,16 @@ func (l *locks) find(cancel <-chan struct{}, want lock) fuse.FileLock {
 	return fuse.FileLock{Typ: syscall.F_UNLCK}
 }
 
+// endsExclusive reports whether a change gives up an exclusive lock.
+func (l *locks) endsExclusive(want lock) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	isGivenUp := func(held lock) bool {
+		return held.Typ == syscall.F_WRLCK && held.owner == want.owner && held.overlaps(want)
+	}
+	return want.Typ != syscall.F_WRLCK && slices.ContainsFunc(l.held[want.ino], isGivenUp)
+}
+
 // try takes or gives up a lock, or fails if another one is in the way.
 func (l *locks) try(cancel <-chan struct{}, want lock) fuse.Status {
 	l.mu.Lock()

@@ -34,6 +34,7 @@ var (
 	opWrite    = &operation{metric: "write", isForOpenFile: true}
 	opFlush    = &operation{metric: "flush", isForOpenFile: true}
 	opFsync    = &operation{metric: "fsync", isForOpenFile: true}
+	opLock     = &operation{isForOpenFile: true}
 	opReaddir  = &operation{metric: "readdir", isForOpenFile: true, canBeJob: true}
 	opMkdir    = &operation{metric: "mkdir"}
 	opRmdir    = &operation{metric: "rmdir"}

@@ -7,6 +7,7 @@
 //	behind.go     lines that are stored after their write has returned, with behind_store.go
 //	value.go      a whole file as one value: blob.go for write.blob, and key.go for the file of a key
 //	late.go       records that only the request RELEASE can store
+//	sizes.go      the sizes that writers are shown
 //	twins.go      a process that opens a file twice
 //	writers.go    programs that have just written, and now set attributes
 //	warnings.go   records that don't fit their topic

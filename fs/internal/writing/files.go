@@ -26,18 +26,19 @@ type Files struct {
 	// inheritedNothing saves most searches of hasTwin: a process inherits files only when it starts.
 	inheritedNothing caller.Events[nodeOpener]
 
-	mu sync.Mutex
 	// clock counts the opens, and the writes to keys.
-	clock int
+	clock atomic.Int64
+
+	mu    sync.Mutex
 	files map[gofs.StableAttr]*file
 }
 
-// A file is open at least once. Files.mu guards its maps and its node.
+// A file is open at least once. Files.mu guards open and node.
 type file struct {
 	id   gofs.StableAttr
 	open map[*handle]bool
-	// wrote is when each process wrote last, if the file is that of a key.
-	wrote map[caller.ID]int
+	// wroteAt is Files.clock at the last write, if the file is that of a key.
+	wroteAt atomic.Int64
 	// node is the identity of the node that lookups share.
 	node gofs.StableAttr
 	// hadSeveral is set once the file was open twice at the same time.
@@ -80,14 +81,14 @@ func (all *Files) add(h *handle) {
 	id := h.node.File
 	f := all.files[id]
 	if f == nil {
-		f = &file{id: id, node: id, open: map[*handle]bool{}, wrote: map[caller.ID]int{}}
+		f = &file{id: id, node: id, open: map[*handle]bool{}}
 		all.files[id] = f
 	} else {
 		f.hadSeveral.Store(true)
 	}
 	f.open[h] = true
-	all.clock++
-	h.file, h.openedAt = f, all.clock
+	h.file = f
+	h.openedAt = all.clock.Add(1)
 }
 
 func (all *Files) remove(h *handle) {
@@ -98,12 +99,6 @@ func (all *Files) remove(h *handle) {
 	if len(f.open) == 0 && all.files[f.id] == f {
 		delete(all.files, f.id)
 	}
-	for o := range f.open {
-		if o.by.Process == h.by.Process {
-			return
-		}
-	}
-	delete(f.wrote, h.by.Process) // so that the map doesn't grow while others keep the file open
 }
 
 // Unlink discards the unfinished records of a deleted file. It reports whether there was an open
@@ -141,14 +136,28 @@ func (all *Files) handles() (handles []*handle) {
 	return handles
 }
 
+// handlesOf returns those handles of a file that match.
+func (all *Files) handlesOf(id gofs.StableAttr, matches func(*handle) bool) []*handle {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if f := all.files[id]; f != nil {
+		return f.handles(matches)
+	}
+	return nil
+}
+
 // others returns those other handles of a handle's file that match.
-func (h *handle) others(matches func(*handle) bool) (others []*handle) {
+func (h *handle) others(matches func(*handle) bool) []*handle {
 	h.all.mu.Lock()
 	defer h.all.mu.Unlock()
-	for o := range h.file.open {
-		if o != h && matches(o) {
-			others = append(others, o)
+	return h.file.handles(func(o *handle) bool { return o != h && matches(o) })
+}
+
+func (f *file) handles(matches func(*handle) bool) (handles []*handle) {
+	for h := range f.open {
+		if matches(h) {
+			handles = append(handles, h)
 		}
 	}
-	return others
+	return handles
 }

@@ -29,6 +29,9 @@ type Handle interface {
 	Truncate(ctx context.Context, size int64) syscall.Errno
 	// SeekEnd returns where the next write must begin, for lseek(2). It returns false if the file appends.
 	SeekEnd() (int64, bool)
+
+	// sizeFor returns the size of what was written, if the thread has this open file.
+	sizeFor(thread caller.ID) (size int64, isOwn bool, err error)
 }
 
 // handle is what all kinds of Handle have in common. It is the produce.Host of its writer.
@@ -40,7 +43,7 @@ type handle struct {
 	file *file
 	by   *caller.File
 	// openedAt is Files.clock when the file was opened.
-	openedAt int
+	openedAt int64
 	// appends is set by O_APPEND, which make adds to a file that is open already. The kernel's offsets must then be ignored.
 	appends atomic.Bool
 	// writes is the number of writes in progress. They hold mu while they wait for a cluster.
@@ -99,15 +102,6 @@ func setHost(w source.Writer, host produce.Host) {
 // Warn implements produce.Host.
 func (h *handle) Warn(line int64, message, detail string) {
 	h.all.mount.Warn(h.node.Path, line, message, detail)
-}
-
-// SeekEnd implements Handle.
-func (h *handle) SeekEnd() (int64, bool) {
-	if h.appends.Load() {
-		return 0, false
-	}
-	h.soughtEnd.Store(true)
-	return h.size.Load(), true
 }
 
 // write answers a request to write. It holds mu while take passes the data to the writer. endsLine is set if the data has

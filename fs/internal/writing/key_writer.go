@@ -21,6 +21,9 @@ type keyWriter struct {
 	h *handle
 	// replaces is set once the file has done more than append.
 	replaces bool
+	// hasValue is set once the file has taken the key's value, or needs none. unreadable is set if a write has failed at that.
+	hasValue   atomic.Bool
+	unreadable error
 	// base is the record with whose value the new one begins. appended counts the bytes after that value.
 	base     keyRecord
 	appended atomic.Int64
@@ -63,20 +66,53 @@ func (w *keyWriter) Discard(cause error) error {
 	return nil
 }
 
+// take begins the value with the key's newest one, unless the file has a value.
+func (w *keyWriter) take(ctx context.Context) error {
+	if w.hasValue.Load() {
+		return nil
+	}
+	if err := w.rebase(ctx); err != nil {
+		return err
+	}
+	w.h.size.Store(w.base.size)
+	w.hasValue.Store(true)
+	return nil
+}
+
+// takeToChange is like take. After an error, it always fails, because a part of the value is missing.
+func (w *keyWriter) takeToChange() error {
+	if w.unreadable == nil {
+		w.unreadable = w.take(w.h.request)
+	}
+	return w.unreadable
+}
+
 // WriteAt writes at a position.
 func (w *keyWriter) WriteAt(b []byte, off int64) (int, error) {
+	if err := w.takeToChange(); err != nil {
+		return 0, err
+	}
 	w.replaces = true
 	return w.ValueWriter.WriteAt(b, off)
 }
 
 // Truncate changes the size.
 func (w *keyWriter) Truncate(size int64) error {
+	if size == 0 { // so a damaged value can be replaced
+		w.hasValue.Store(true)
+	}
+	if err := w.takeToChange(); err != nil {
+		return err
+	}
 	w.replaces = true
 	return w.ValueWriter.Truncate(size)
 }
 
 // WriteContext appends.
 func (w *keyWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
+	if err := w.takeToChange(); err != nil {
+		return 0, err
+	}
 	n, err := w.ValueWriter.WriteContext(ctx, b)
 	if w.replaces {
 		return n, err
@@ -138,7 +174,7 @@ func (w *keyWriter) rebase(ctx context.Context) error {
 func (w *keyWriter) FlushContext(ctx context.Context) error {
 	w.h.file.storing.Lock()
 	defer w.h.file.storing.Unlock()
-	defer w.restart()
+	defer w.flushed()
 	if w.replaces {
 		return w.ValueWriter.FlushContext(ctx)
 	}
@@ -151,14 +187,20 @@ func (w *keyWriter) FlushContext(ctx context.Context) error {
 	return w.ValueWriter.FlushContext(ctx)
 }
 
-func (w *keyWriter) restart() {
+func (w *keyWriter) flushed() {
 	w.appended.Store(0)
-	if !w.h.appends.Load() { // the kernel's offsets go on
-		return
+	if w.h.appends.Load() { // otherwise the kernel's offsets go on
+		w.restart()
 	}
+}
+
+// restart makes the file like one that was just opened without O_TRUNC.
+func (w *keyWriter) restart() {
 	_ = w.h.Hold(0) // only growth is refused
 	w.ValueWriter = w.log.NewValueWriter(w.key)
 	w.SetHost(w.h)
 	w.base = keyRecord{}
 	w.replaces = false
+	w.unreadable = nil
+	w.hasValue.Store(false)
 }

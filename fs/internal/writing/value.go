@@ -47,7 +47,7 @@ func (h *value) Write(ctx context.Context, data []byte, off int64) (uint32, sysc
 }
 
 // writeAt writes a part of the value. A program that has just copied a blob sees its size. If it appends the next one
-// there, as Java's FileChannel does, that value begins there, and not with a hole. The caller must hold mu.
+// there, that value begins there, and not with a hole: see sizes.go. The caller must hold mu.
 func (h *value) writeAt(data []byte, off int64) (int, error) {
 	isFirst := !h.emptied && h.size.Load() == 0
 	if isFirst && off > 0 && (h.soughtEnd.Load() && h.file.hadSeveral.Load() || time.Since(h.shownAt(off)) < recently) {
@@ -80,9 +80,10 @@ func (h *value) Truncate(ctx context.Context, size int64) syscall.Errno {
 	h.wrote = h.wrote || size > 0
 	h.idle.Store(false)
 	h.by.Workers.Add(kernel.Thread(ctx))
-	h.size.Store(size)
 	h.first = min(h.first, size)
-	return h.errno("truncate", h.content.Truncate(size-h.first))
+	err := h.content.Truncate(size - h.first)
+	h.size.Store(size)
+	return h.errno("truncate", err)
 }
 
 // Fsync makes earlier records durable, and this one when the file is closed.

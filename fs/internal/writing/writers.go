@@ -66,20 +66,3 @@ func (w *Writers) newest(ctx context.Context, ino uint64) (last Write) {
 	}
 	return last
 }
-
-// shownSize is a size that stat(2) has shown to a process.
-type shownSize struct {
-	ino     uint64
-	process caller.ID
-	size    int64
-}
-
-// Show notes that the caller was told the size of a file, because it may write there next.
-func (all *Files) Show(ctx context.Context, ino uint64, size int64) {
-	all.shown.Add(shownSize{ino, kernel.Thread(ctx).Process(), size})
-}
-
-// shownAt returns when the writer's process was last shown a size.
-func (h *handle) shownAt(size int64) time.Time {
-	return h.all.shown.Get(shownSize{h.node.File.Ino, h.by.User().Process(), size})
-}
