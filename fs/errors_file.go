@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 )
@@ -78,7 +79,8 @@ func (f *errorsFile) put(line errorLine, keep string) {
 }
 
 // errorsContent returns the content of the file.
-func (m *Mount) errorsContent(context.Context) (content, error) {
+func (m *Mount) errorsContent(ctx context.Context) (content, error) {
+	m.awaitClosedBriefly(ctx, kernel.AllTopics)
 	m.errors.mu.Lock()
 	defer m.errors.mu.Unlock()
 	c := content{modified: m.started}

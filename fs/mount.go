@@ -232,7 +232,7 @@ func (m *Mount) Unmount() error { return m.server.Unmount() }
 // when its last file is closed. Detach returns when the lines that were written behind are stored.
 func (m *Mount) Detach() error {
 	defer m.writing.FinishBehind()
-	defer m.awaitClosed(context.Background(), kernel.AllTopics)
+	defer func() { _ = m.awaitClosed(context.Background(), kernel.AllTopics) }() // only the context can fail it
 	if mounted, err := mountedAt(m.point); err != nil || mounted == nil || mounted.Minor != m.inProc.Device {
 		return err
 	}

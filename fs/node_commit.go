@@ -41,6 +41,9 @@ func (n *committedNode) Create(ctx context.Context, name string, flags, _ uint32
 
 // commit commits the offset that was written.
 func (n *committedNode) commit(ctx context.Context, text string) error {
+	if err := n.m.awaitClosed(ctx, n.tp.Topic); err != nil {
+		return err
+	}
 	offset, err := n.parse(ctx, text)
 	if err != nil {
 		return err

@@ -66,6 +66,9 @@ func (n *committedNode) Opendir(ctx context.Context) syscall.Errno {
 // Lookup finds a file.
 func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	defer n.m.guard.hold(ctx)()
+	if err := n.m.awaitClosed(ctx, n.tp.Topic); err != nil {
+		return nil, toErrno(err)
+	}
 	if name == nameOffset {
 		return n.enterSmallFile(ctx, n.fileID(kindCommittedOffset), n.offset, n.offsetFile(), out)
 	}
@@ -89,6 +92,9 @@ func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 // aren't listed: otherwise a program that reads all files of the mount would commit their records
 // as read, and read each log once more for each group.
 func (n *committedNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
+	if err := n.m.awaitClosed(ctx, n.tp.Topic); err != nil {
+		return nil, toErrno(err)
+	}
 	var entries []fuse.DirEntry
 	if _, err := n.committed(ctx); err == nil {
 		entries = append(entries, entry(nameOffset, n.fileID(kindCommittedOffset))) // first: rm -r removes it before the lag

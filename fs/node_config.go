@@ -44,6 +44,9 @@ func (n *topicNode) enterConfig(ctx context.Context, out *fuse.EntryOut) (*gofs.
 
 // config returns the keys that were set for the topic, sorted.
 func (n *topicNode) config(ctx context.Context) (content, error) {
+	if err := n.m.awaitClosed(ctx, n.topic); err != nil {
+		return content{}, err
+	}
 	config, err := n.m.store.TopicConfig(ctx, n.topic)
 	if errors.Is(err, source.ErrUnsupported) { // an error would also fail ls -l
 		return content{[]byte("# " + err.Error() + "\n"), n.m.started}, nil
@@ -146,6 +149,7 @@ type configHandle struct {
 	// syncsWrites is set if the kernel sends an Fsync after each write, even in the middle of a line.
 	syncsWrites bool
 	by          *caller.File
+	release     kernel.Release
 
 	mu     sync.Mutex
 	memory memoryShare
@@ -190,6 +194,7 @@ func (h *configHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadRe
 // fails immediately, as does a full disk: few programs check the result of close(2).
 func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	const maxSize = 1 << 20
+	h.n.m.releases.End(&h.release)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried = true
@@ -246,6 +251,9 @@ func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 		h.abandon()
 		return h.n.errno(killedWriter(err))
 	}
+	if state == caller.Hidden || state == caller.LastClose && onlyEmptied {
+		h.n.m.releases.Expect(&h.release, h.n.of.topic)
+	}
 	if state != caller.LastClose {
 		return 0
 	}
@@ -280,6 +288,8 @@ func (h *configHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 // the new configuration is empty. Flush can't decide that, because a shell closes a copy of its
 // descriptor before it writes.
 func (h *configHandle) Release(ctx context.Context) syscall.Errno {
+	h.release.Begin()
+	defer h.n.m.releases.End(&h.release)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer h.memory.release()

@@ -25,6 +25,9 @@ var idControl = inode(syscall.S_IFREG, 0, kindControl, 0)
 func (n *rootNode) enterControl(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	read := func(context.Context) (content, error) { return content{[]byte(tree.Passes), n.m.started}, nil }
 	run := func(ctx context.Context, pass string) error {
+		if err := n.m.awaitClosed(ctx, kernel.AllTopics); err != nil {
+			return err
+		}
 		return kernel.UntilTerminated(ctx, func(ctx context.Context) error { return n.m.can.Keeper.RunPass(ctx, pass) })
 	}
 	f := newCommandNode(n.m, "run", run)

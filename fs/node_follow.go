@@ -40,7 +40,7 @@ func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	err := n.p.Refresh()
+	err := n.m.refresh(ctx, n.p)
 	var f Follower
 	if err == nil {
 		f, err = n.p.Follow(ctx, n.format)

@@ -35,6 +35,7 @@ func (n *topicNode) idKeys() gofs.StableAttr {
 
 // enterKeys looks up the directory of a compacted topic's keys, and starts to read them.
 func (n *topicNode) enterKeys(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	n.m.awaitClosedBriefly(ctx, n.topic) // the policy may just have been written
 	t, err := n.m.store.TopicLog(ctx, n.topic)
 	if err != nil {
 		return nil, n.m.errno("look up topic", n.topic, err)
@@ -62,6 +63,9 @@ func (*keysNode) HasEndlessNames() {}
 
 // await waits until the keys are known, or the caller is terminated.
 func (n *keysNode) await(ctx context.Context) syscall.Errno {
+	if err := n.m.awaitClosed(ctx, n.log.Name()); err != nil {
+		return toErrno(err)
+	}
 	if err := kernel.UntilTerminated(ctx, n.log.AwaitKeys); err != nil {
 		return toErrno(err)
 	}

@@ -22,6 +22,9 @@ func (n *partitionNode) enterLogStart(ctx context.Context, id gofs.StableAttr, o
 		if err != nil {
 			return fmt.Errorf("%q is not an offset; write a whole number: %w", text, syscall.EINVAL)
 		}
+		if err := n.m.refresh(ctx, n.p); err != nil {
+			return err
+		}
 		_, err = n.p.DeleteRecords(ctx, before)
 		return err
 	}

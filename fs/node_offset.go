@@ -72,6 +72,9 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 
 // enterRecord looks up a part of a record.
 func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64, part record.Part, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	if err := n.m.awaitClosed(ctx, n.p.TopicPartition().Topic); err != nil {
+		return nil, toErrno(err)
+	}
 	find := func(ctx context.Context) (*recordNode, error) { return n.findRecord(ctx, offset, part) }
 	var r *recordNode
 	var err error
@@ -106,7 +109,7 @@ func (n *offsetsNode) findRecord(ctx context.Context, offset int64, part record.
 // end looks up the link to the first or the last record.
 func (n *offsetsNode) end(ctx context.Context, k kind, find func(context.Context) (int64, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	target := func(ctx context.Context) (string, error) {
-		if err := n.p.Refresh(); err != nil {
+		if err := n.m.refresh(ctx, n.p); err != nil {
 			return "", err
 		}
 		offset, err := find(ctx)
@@ -127,7 +130,7 @@ func parseOffset(s string) (int64, bool) {
 
 // Readdir lists the newest offsets, up to the mount's limit.
 func (n *offsetsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
-	if err := n.p.Refresh(); err != nil {
+	if err := n.m.refresh(ctx, n.p); err != nil {
 		return nil, n.m.errno("list", n.p.Name(), err)
 	}
 	if errno := n.m.awaitTransactions(ctx, n.p); errno != 0 {

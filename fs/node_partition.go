@@ -155,7 +155,7 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 		}
 	}
 	if name == tree.NewestFile {
-		return n.enterReport(ctx, n.id(syscall.S_IFREG, kindNewest), func(ctx context.Context) (any, error) { return n.m.can.Newest(ctx, n.p.TopicPartition()) }, out)
+		return n.enterReport(ctx, n.id(syscall.S_IFREG, kindNewest), n.newest, out)
 	}
 	if name == tree.FetchFile {
 		return n.enterFetch(ctx, out)

@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 )
 
@@ -54,11 +55,19 @@ func (n *node) enterReport(ctx context.Context, id gofs.StableAttr, report func(
 
 // sample returns the content of tree.SampleFile.
 func (m *Mount) sample(ctx context.Context) (any, error) {
+	m.awaitClosedBriefly(ctx, kernel.AllTopics)
 	s, err := m.can.Sample(ctx)
 	if err == nil {
 		m.traffic.addTo(s)
 	}
 	return s, err
+}
+
+// newest returns the content of tree.NewestFile.
+func (n *partitionNode) newest(ctx context.Context) (any, error) {
+	tp := n.p.TopicPartition()
+	n.m.awaitClosedBriefly(ctx, tp.Topic)
+	return n.m.can.Newest(ctx, tp)
 }
 
 // klogfs cat reads record batches. The mount of a cluster has no raw/, so it has the files below instead.
@@ -69,6 +78,9 @@ func (n *topicNode) enterEnds(ctx context.Context, out *fuse.EntryOut) (*gofs.In
 		return nil, syscall.ENOENT
 	}
 	return n.enterQuery(ctx, n.fileID(kindEnds), func(ctx context.Context) (gofs.FileHandle, error) {
+		if err := n.m.awaitClosed(ctx, n.topic); err != nil {
+			return nil, err
+		}
 		var c content
 		ends, err := n.m.can.TopicEnds(ctx, n.topic)
 		if err == nil {
@@ -84,8 +96,8 @@ func (n *partitionNode) enterFetch(ctx context.Context, out *fuse.EntryOut) (*go
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	return n.enterQuery(ctx, n.id(syscall.S_IFREG, kindFetch), func(context.Context) (gofs.FileHandle, error) {
-		return &fetchHandle{m: n.m, p: p}, nil
+	return n.enterQuery(ctx, n.id(syscall.S_IFREG, kindFetch), func(ctx context.Context) (gofs.FileHandle, error) {
+		return &fetchHandle{m: n.m, p: p}, n.m.awaitClosed(ctx, n.p.TopicPartition().Topic)
 	}, out)
 }
 

@@ -122,7 +122,7 @@ func (n *rawPartitionNode) Lookup(ctx context.Context, name string, out *fuse.En
 	if errno := n.m.await(ctx, n.p); errno != 0 {
 		return nil, errno
 	}
-	err := n.p.Refresh()
+	err := n.m.refresh(ctx, n.p)
 	var f raw.File
 	if err == nil {
 		f, err = n.p.RawFile(name)
@@ -143,7 +143,7 @@ func (n *rawPartitionNode) Readdir(ctx context.Context) (gofs.DirStream, syscall
 	if errno := n.m.await(ctx, n.p); errno != 0 {
 		return nil, errno
 	}
-	err := n.p.Refresh()
+	err := n.m.refresh(ctx, n.p)
 	var files []raw.File
 	if err == nil {
 		files, err = n.p.RawFiles()

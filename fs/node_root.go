@@ -115,7 +115,9 @@ func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) 
 
 // Fsync waits for the lines that open files have written behind. These may outlast a close(2) that was interrupted.
 func (n *rootNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) syscall.Errno {
-	n.m.awaitClosed(ctx, kernel.AllTopics)
+	if err := n.m.awaitClosed(ctx, kernel.AllTopics); err != nil {
+		return toErrno(err)
+	}
 	return n.m.writing.AwaitBehind(ctx, func(*writing.Node) bool { return true })
 }
 

@@ -66,7 +66,7 @@ func (n *timesNode) parse(name, text string, now time.Time) (int64, bool) {
 }
 
 func (n *timesNode) find(ctx context.Context, name string, ms int64) (string, syscall.Errno) {
-	if err := n.p.Refresh(); err != nil {
+	if err := n.m.refresh(ctx, n.p); err != nil {
 		return "", n.m.errno("look up time", name, err)
 	}
 	offset, err := n.p.OffsetForTime(ctx, ms)

@@ -94,9 +94,10 @@ func (n *unreadNode) advice() string {
 // unreadHandle is an unreadNode that is open.
 type unreadHandle struct {
 	*viewHandle
-	file  *unreadNode
-	group GroupReader
-	by    *caller.File
+	file    *unreadNode
+	group   GroupReader
+	by      *caller.File
+	release kernel.Release
 
 	mu sync.Mutex
 	// duckDB tells whether DuckDB reads the file. The first read turns HasDuckDB into one of the other values.
@@ -111,6 +112,7 @@ type unreadHandle struct {
 
 // Read reads the text.
 func (h *unreadHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	h.n.m.releases.End(&h.release)
 	h.noteReader(kernel.Thread(ctx))
 	return h.viewHandle.Read(ctx, dest, off)
 }
@@ -139,6 +141,9 @@ func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
 	}
 	state, cause := h.by.Close(kernel.Thread(ctx))
 	h.noteKill(cause)
+	if state == caller.Hidden { // the next reader would get the same records
+		h.n.m.releases.Expect(&h.release, h.n.p.TopicPartition().Topic)
+	}
 	if state == caller.StillOpen || state == caller.Hidden {
 		return 0
 	}
@@ -153,6 +158,8 @@ func (h *unreadHandle) noteKill(cause error) {
 
 // Release closes the view. It commits what no Flush has committed.
 func (h *unreadHandle) Release(ctx context.Context) syscall.Errno {
+	h.release.Begin()
+	defer h.n.m.releases.End(&h.release)
 	errno := h.commit(ctx)
 	_ = h.viewHandle.Release(ctx) // it never fails
 	return errno

@@ -86,8 +86,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	n.m.awaitClosed(ctx, n.p.TopicPartition().Topic)
-	if err := n.p.Refresh(); err != nil {
+	if err := n.m.refresh(ctx, n.p); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
 	if r := n.reader(); r != nil {
@@ -151,7 +150,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 		r.SetUpperHalf(h.n.upperHalf(kernel.Thread(ctx)))
 	}
 	text, buf, err := h.read(ctx, off, len(dest))
-	if err == nil && len(text) < len(dest) && !h.n.p.Writable() {
+	if err == nil && len(text) < len(dest) && h.mayLackRecords() {
 		text, err = h.readNew(ctx, text, dest, off)
 	}
 	if err != nil {
@@ -193,10 +192,14 @@ func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte
 	return j.value.b, j.value.buf, j.err
 }
 
-// readNew is called at the end of the known text. It appends what another process has written
-// since.
+// mayLackRecords reports whether the log may be longer than klogfs knows, or is about to be.
+func (h *viewHandle) mayLackRecords() bool {
+	return !h.n.p.Writable() || h.n.m.releases.Has(h.n.p.TopicPartition().Topic)
+}
+
+// readNew is called at the end of the known text. It appends what was written since.
 func (h *viewHandle) readNew(ctx context.Context, text, dest []byte, off int64) ([]byte, error) {
-	if err := h.n.p.Refresh(); err != nil {
+	if err := kernel.UntilTerminated(ctx, func(ctx context.Context) error { return h.n.m.refresh(ctx, h.n.p) }); err != nil {
 		return nil, err
 	}
 	rest, buf, err := h.read(ctx, off+int64(len(text)), len(dest)-len(text))

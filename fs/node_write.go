@@ -184,6 +184,8 @@ func (n *writeNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) 
 
 // sync makes durable what was appended to a partition or topic.
 func (m *Mount) sync(ctx context.Context, to Target) syscall.Errno {
-	m.awaitClosed(ctx, writing.TopicOf(to))
+	if err := m.awaitClosed(ctx, writing.TopicOf(to)); err != nil {
+		return toErrno(err)
+	}
 	return m.errno("fsync", to.Name(), to.Sync())
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
@@ -27,6 +28,7 @@ func offline(parts []Partition) []string {
 
 // rootStatus returns status.json of the root.
 func (m *Mount) rootStatus(ctx context.Context) (content, error) {
+	m.awaitClosedBriefly(ctx, kernel.AllTopics)
 	parts := m.store.Partitions(ctx)
 	st := tree.Status{
 		PID: os.Getpid(), NodeID: -1, LogDirs: []string{}, Ignored: []logstore.Ignored{}, Writable: m.store.Writable(), Started: m.started,
@@ -51,6 +53,7 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 
 // topicStatus returns status.json of a topic.
 func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
+	m.awaitClosedBriefly(ctx, name)
 	t, err := m.store.Topic(ctx, name)
 	if err != nil {
 		return content{}, err
@@ -74,8 +77,7 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 			st.CorruptBatches += p.CorruptBatches()
 		}
 	}
-	const patience = 2 * time.Second // people read a status to find out what is wrong
-	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(patience))
+	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(statusWait))
 	defer cancel()
 	if st.Config, err = m.store.TopicConfig(ctx, name); err == nil {
 		st.Effective, err = m.store.EffectiveConfig(ctx, name)
@@ -93,6 +95,7 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 
 // partitionStatus returns status.json of a partition.
 func (m *Mount) partitionStatus(ctx context.Context, p Partition) (content, error) {
+	m.awaitClosedBriefly(ctx, p.TopicPartition().Topic)
 	_ = p.Refresh() // the status has the error, too
 	st := tree.PartitionStatus{Status: p.Status(ctx), ExactSizes: m.exactSizes(ctx, p), Measuring: m.measuring.longWaits(p)}
 	if m.can.Mirror != nil {

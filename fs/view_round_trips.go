@@ -47,7 +47,7 @@ func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
 
 // announceTo is like announce, for the stat of a program. It saves a round trip where it can.
 func (n *viewNode) announceTo(request context.Context, program caller.Program) (announced, error) {
-	if !n.m.sizesTakeRoundTrips() || n.reader() != nil {
+	if !n.m.sizesTakeRoundTrips() || n.reader() != nil || n.m.releases.Has(n.p.TopicPartition().Topic) {
 		return n.announce(request)
 	}
 	if n.m.opts.checksPermissions() { // the stat may be part of an open, and the kernel then keeps its size

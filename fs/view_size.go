@@ -36,7 +36,7 @@ type announced struct {
 
 // announce returns the size that the open files have. If no file is open, it returns that of the current text.
 func (n *viewNode) announce(request context.Context) (announced, error) {
-	if err := n.p.Refresh(); err != nil {
+	if err := n.m.refresh(request, n.p); err != nil {
 		return announced{}, err
 	}
 	return awaitText(request, n, func(ctx context.Context) (size announced, err error) {

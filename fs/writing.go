@@ -8,7 +8,6 @@ import (
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 
-	"klogfs/fs/internal/kernel"
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/recent"
@@ -20,11 +19,6 @@ func (m *Mount) newWriting() *writing.Files {
 		WriteBehind: m.opts.WriteBehind, Partitioner: m.info.Partitioner, Releases: &m.releases,
 		Recent: m.recent, RecentOfPartitions: recent.NewReader(m.can.Source),
 	})
-}
-
-// awaitClosed waits for the files of a topic that were just closed, if their record isn't stored yet.
-func (m *Mount) awaitClosed(ctx context.Context, topic string) {
-	m.releases.Await(ctx, topic, kernel.ReleaseWait)
 }
 
 // forWriting is a Mount as a writing.Mount, whose methods are no API for users.

@@ -77,6 +77,12 @@ func (r *Release) giveUp(decided chan struct{}) {
 	}
 }
 
+func (r *Release) isExpected() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.decided != nil
+}
+
 // Releases has the open files that change a topic at their RELEASE. The zero value is empty.
 type Releases struct {
 	mu     sync.Mutex
@@ -105,15 +111,31 @@ func (all *Releases) End(r *Release) {
 // AllTopics is a topic for Await.
 const AllTopics = ""
 
+// Has reports whether a file of a topic may be waited for.
+func (all *Releases) Has(topic string) bool { return len(all.of(topic)) > 0 }
+
 // Await lets the files of a topic finish before the caller uses it. The limit is for those whose RELEASE hasn't arrived.
-func (all *Releases) Await(ctx context.Context, topic string, limit time.Duration) {
+// It returns an error if the context ends first.
+func (all *Releases) Await(ctx context.Context, topic string, limit time.Duration) error {
+	files := all.of(topic)
+	if len(files) == 0 {
+		return nil
+	}
 	var waits sync.WaitGroup
+	for _, r := range files {
+		waits.Go(func() { r.await(ctx.Done(), limit) })
+	}
+	waits.Wait()
+	return ctx.Err()
+}
+
+func (all *Releases) of(topic string) (files []*Release) {
 	all.mu.Lock()
+	defer all.mu.Unlock()
 	for r, of := range all.topics {
-		if topic == of || topic == AllTopics {
-			waits.Go(func() { r.await(ctx.Done(), limit) })
+		if (topic == of || topic == AllTopics) && r.isExpected() {
+			files = append(files, r)
 		}
 	}
-	all.mu.Unlock()
-	waits.Wait()
+	return files
 }

@@ -54,7 +54,9 @@ func New(mount Mount, opts Options) *Files {
 
 // Open opens a file with the flags of open(2). It returns ESTALE if the kernel must look up the name again.
 func (all *Files) Open(ctx context.Context, n Node, flags uint32) (Handle, syscall.Errno) {
-	all.opts.Releases.Await(ctx, n.topic(), kernel.ReleaseWait)
+	if errno := all.awaitClosed(ctx, n.topic(), kernel.ReleaseWait); errno != 0 {
+		return nil, errno
+	}
 	h := all.newHandle(ctx, n, flags)
 	switch w := h.w.(type) {
 	case *keyWriter:

@@ -39,6 +39,8 @@ func (m *fakeMount) Fail(_, _ string, err error) syscall.Errno { return m.Errno(
 func (*fakeMount) Warn(string, int64, string, string)          {}
 func (m *fakeMount) NewShare(bool) Share                       { return &fakeShare{of: m} }
 
+func (*fakeMount) UntilEnded(ctx context.Context, f func(context.Context) error) error { return f(ctx) }
+
 func (m *fakeMount) Report(_, _ string, err error, _, _ string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

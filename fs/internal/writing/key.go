@@ -5,6 +5,7 @@ import (
 	"syscall"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -32,6 +33,10 @@ func newKey(h *handle, w *keyWriter, flags uint32) *key {
 
 // Read reads the value.
 func (h *key) Read(ctx context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	h.expectNoRelease()
+	if errno := h.all.awaitClosed(ctx, h.node.topic(), kernel.ReleaseWait); errno != 0 {
+		return nil, errno
+	}
 	h.mu.Lock()
 	err := h.writer.take(ctx)
 	h.mu.Unlock()

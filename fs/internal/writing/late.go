@@ -23,6 +23,12 @@ func (h *handle) expectNoRelease() {
 	}
 }
 
+// awaitClosed waits for the files of a topic that expect their Release, until the caller is terminated.
+func (all *Files) awaitClosed(request context.Context, topic string, limit time.Duration) syscall.Errno {
+	err := all.mount.UntilEnded(request, func(ctx context.Context) error { return all.opts.Releases.Await(ctx, topic, limit) })
+	return all.mount.Errno(err)
+}
+
 // FinishLate stores the records of the files that were closed just before the unmount, which drops queued requests.
 // If the connection was aborted instead, the files may still be open, and their records unfinished.
 func (all *Files) FinishLate(aborted bool) {

@@ -66,7 +66,10 @@ func (h *lines) Predecessors() int {
 // Write produces the lines that end in the data.
 func (h *lines) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	h.expectNoRelease()
-	h.all.opts.Releases.Await(ctx, h.node.topic(), kernel.ReleaseWait/5) // briefly, because the kernel holds back other writes meanwhile
+	const briefly = kernel.ReleaseWait / 5 // the kernel holds back other writes meanwhile
+	if errno := h.all.awaitClosed(ctx, h.node.topic(), briefly); errno != 0 {
+		return 0, errno
+	}
 	return h.write(ctx, bytes.IndexByte(data, '\n') >= 0, func() (int, error) {
 		if h.appends.Load() {
 			off = h.size.Load()
