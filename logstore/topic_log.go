@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/kafka/properties"
+	"klogfs/internal/logstore/refused"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/keys"
@@ -35,7 +35,7 @@ type TopicLog struct {
 	producers []produce.Log // of parts
 	keyless   produce.Sticky
 
-	refused atomic.Pointer[partition.RefusedLine]
+	refused refused.Last
 }
 
 // TopicLog returns a topic by name, or ErrUnknownTopic.
@@ -140,7 +140,7 @@ func (t *TopicLog) Choose(size int) ([]produce.Log, int, error) {
 }
 
 // Refuse stores the last refused line for the status.
-func (t *TopicLog) Refuse(line partition.RefusedLine) { t.refused.Store(&line) }
+func (t *TopicLog) Refuse(line partition.RefusedLine) { t.refused.Store(line) }
 
 // Compacted reports whether cleanup.policy of the topic contains compact, so that the log keeps the
 // newest record of each key. The policy of a broker's topic is in the metadata log of its cluster.

@@ -168,8 +168,8 @@ type RefusedLine struct {
 	Format string `json:"format"`
 	// Line is the number of the line since the file was opened, starting at 1.
 	Line int64 `json:"line"`
-	// From and To are the first and the last line of the request, of which nothing was stored.
-	// Lines that were written before or after the request are stored.
+	// From and To are the first and the last line of the request, of which nothing was stored. If a repeated
+	// request has stored the good lines, they are those of the last bad lines in a row.
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
 	// Cause describes what is wrong with the line.

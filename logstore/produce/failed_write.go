@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"os"
-
-	"klogfs/logstore/partition"
 )
 
 // After a failed write(2), programs differ. Python and Java write the same bytes again. C's stdio drops its buffer, and goes
@@ -128,7 +126,7 @@ func (w *LineWriter) fail(b []byte, r repetition, cause error) error {
 		f.next = doubtfulLine
 	}
 	if lost.Line > 0 {
-		w.to.Refuse(partition.RefusedLine{Format: w.syntax.Format.String(), Line: lost.Line, From: lost.From, To: lost.To, Cause: lost.Err.Error()})
+		w.refuse(lost)
 	}
 	w.expect(&f.repetition, b, cause)
 	w.failed = f

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"klogfs/logstore/format"
+	"klogfs/logstore/partition"
 )
 
 // LineWriter appends a record for each line that is written to it. Each record is a whole line, whatever the caller does
@@ -32,6 +33,8 @@ type LineWriter struct {
 	// loss is the last error, and place tells whether the current write begins with the rest of a line that it has lost.
 	loss  *LostLines
 	place place
+	// refused is what the writer has last put into the status.
+	refused partition.RefusedLine
 	// partial has the batches of the failed write, if some of them may be stored.
 	partial *Encoded
 

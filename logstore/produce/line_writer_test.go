@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"klogfs/batch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
@@ -272,6 +273,47 @@ func TestBuffersThatBeginAlike(t *testing.T) {
 		write(t, w, "\nlast\n")
 		if got := strings.Fields(text(t, p, format.Values)); !slices.Equal(got, []string{"first", "last"}) {
 			t.Errorf("with the end %q, the log has %q", end, got)
+		}
+	}
+}
+
+// TestRefusedAfterRepeatedWrite checks that the status names only lines that are still lost after Python has repeated its buffer.
+func TestRefusedAfterRepeatedWrite(t *testing.T) {
+	const missingTab = "invalid line: byte 4: missing tab between key and value"
+	for text, want := range map[string][3]int64{
+		"k\t1\nbad\nk\t3\n":            {2, 2, 2},
+		"k\t1\nbad\nbad\nk\t4\n":       {2, 2, 3},
+		"bad\nk\t2\nk\t3\nbad\nk\t5\n": {4, 4, 4},
+	} {
+		p, _ := newProducer(t, nil)
+		w := NewLineWriter(p, format.TSV)
+		for range 3 {
+			if _, err := w.Write([]byte(text)); err == nil {
+				break
+			}
+			text += "k\tmore\n"
+		}
+		if diff := cmp.Diff(&partition.RefusedLine{Format: "tsv", Line: want[0], From: want[1], To: want[2], Cause: missingTab}, p.Refused()); diff != "" {
+			t.Errorf("%q: %s", text, diff)
+		}
+	}
+}
+
+// TestRefusedIsWithdrawn checks that the status names no line once a repeated write has stored all, unless it is that of
+// another writer.
+func TestRefusedIsWithdrawn(t *testing.T) {
+	for _, hasOther := range []bool{false, true} {
+		p, _ := newProducer(t, map[string]string{"cleanup.policy": "compact"})
+		w := p.NewLineWriter()
+		if _, err := w.Write([]byte("one\ntwo\n")); err == nil {
+			t.Fatal("a line without a key was stored")
+		}
+		if hasOther {
+			_, _ = NewLineWriter(p, format.TSV).Write([]byte("bad\n")) // the status has the error
+		}
+		p.Env.Config.Store(new(config.NewTopic(nil, nil, batch.CodecNone)))
+		if _, err := w.Write([]byte("one\ntwo\n")); err != nil || (p.Refused() != nil) != hasOther {
+			t.Errorf("with another writer: %t: %v, refused %+v", hasOther, err, p.Refused())
 		}
 	}
 }

@@ -66,8 +66,14 @@ type modelFile struct {
 	named    []*LostLines
 	newlines int64
 	stored   []string
-	events   map[string]bool
-	story    []string
+	// refused is what the status shows, and misled is set if that was ever wrong.
+	refused  partition.RefusedLine
+	misled   error
+	isStored map[string]bool
+	// wasFailing is set if the last request has followed a failed one.
+	wasFailing bool
+	events     map[string]bool
+	story      []string
 }
 
 type modelLine struct {
@@ -79,7 +85,7 @@ type modelLine struct {
 }
 
 func newModelFile(random *rand.Rand) *modelFile {
-	f := &modelFile{random: random, events: map[string]bool{}, faults: oneOf(random, 0, 0.02, 0.3)}
+	f := &modelFile{random: random, events: map[string]bool{}, isStored: map[string]bool{}, faults: oneOf(random, 0, 0.02, 0.3)}
 	f.config = config.NewTopic(nil, map[string]string{"max.message.bytes": "3000"}, batch.CodecNone)
 	isCluster := random.IntN(2) == 0
 	for range oneOf(random, 1, 3) {
@@ -95,10 +101,32 @@ func oneOf[T any](random *rand.Rand, choices ...T) T { return choices[random.Int
 func (f *modelFile) Name() string                   { return "t" }
 func (f *modelFile) Config() config.Topic           { return f.config }
 func (f *modelFile) Single() *Producer              { return nil }
-func (f *modelFile) Refuse(partition.RefusedLine)   { f.events["bad line"] = true }
 func (f *modelFile) Hold(int) error                 { return nil }
 func (f *modelFile) Warn(int64, string, string)     {}
 func (f *modelFile) Choose(int) ([]Log, int, error) { return f.logs, f.random.IntN(len(f.logs)), nil }
+
+func (f *modelFile) Refuse(line partition.RefusedLine) {
+	f.events["bad line"] = true
+	f.refused = line
+}
+
+func (f *modelFile) Refused() *partition.RefusedLine { return &f.refused }
+
+// checkRefused notes an error if the status names a line as lost that is stored.
+func (f *modelFile) checkRefused() {
+	for _, text := range f.stored[len(f.isStored):] {
+		f.isStored[text] = true
+	}
+	// A line's number is at most its place in the input, because programs drop text.
+	for _, l := range f.lines[min(max(f.refused.From, 1)-1, int64(len(f.lines))):] {
+		if l.number > f.refused.To {
+			break
+		}
+		if l.number >= max(f.refused.From, 1) && f.isStored[l.text] {
+			f.misled = fmt.Errorf("line %d is stored, but the status has %+v", l.number, f.refused)
+		}
+	}
+}
 
 func (f *modelFile) Predecessors() int {
 	if slices.Contains(f.authors, f.program) {
@@ -109,6 +137,10 @@ func (f *modelFile) Predecessors() int {
 
 // request passes bytes to the writer, as a mount does.
 func (f *modelFile) request(b []byte) (int, error) {
+	if f.wasFailing || f.w.failed != nil { // only those change the status, and the check is slow
+		f.checkRefused()
+	}
+	f.wasFailing = f.w.failed != nil
 	continues := f.w.Pending()
 	n, err := f.w.Write(b)
 	f.story = append(f.story, fmt.Sprintf("program %d: %d bytes %.30q…%q: %d, %v", f.program, len(b), b, b[max(len(b)-10, 0):], n, err))
@@ -169,6 +201,10 @@ func (f *modelFile) finish() error {
 	}
 	if err := f.w.Flush(); err != nil || last.failed {
 		return fmt.Errorf("the file doesn't go on, or its close returns %w", err)
+	}
+	f.checkRefused()
+	if f.misled != nil {
+		return f.misled
 	}
 	if f.mostEchoes > 12 { // three programs may each try four times
 		return fmt.Errorf("%d writes in a row fail for an earlier one", f.mostEchoes)

@@ -1,8 +1,7 @@
 package produce
 
 import (
-	"sync/atomic"
-
+	"klogfs/internal/logstore/refused"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )
@@ -11,7 +10,7 @@ import (
 type Producer struct {
 	*partition.Log
 	// refused is the last line that a LineWriter has refused.
-	refused atomic.Pointer[partition.RefusedLine]
+	refused refused.Last
 	// gatherings has one gathering for each format of lines.
 	gatherings [format.Count]gathering
 }

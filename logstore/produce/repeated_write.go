@@ -115,13 +115,17 @@ type repeatedWrite struct {
 	repetition
 	w *LineWriter
 	b []byte
+	// loss is the error that the program has got.
+	loss *LostLines
 	// leftOut is the number of lines that it has left out, from the line first to the line last.
 	leftOut, first, last int64
+	// bad has the last bad lines in a row among those, or is nil.
+	bad *LostLines
 }
 
 // repeat stores what a failed write has left of b.
 func (w *LineWriter) repeat(ctx context.Context, b []byte, known *repetition) (int, error) {
-	r := repeatedWrite{repetition: *known, w: w, b: b}
+	r := repeatedWrite{repetition: *known, w: w, b: b, loss: w.loss}
 	r.hasGrown = r.hasGrown || len(b) > r.refused.size && r.refused.isAtStartOf(b)
 	before := w.lines
 	if w.place != goodLine {
@@ -138,7 +142,8 @@ func (w *LineWriter) repeat(ctx context.Context, b []byte, known *repetition) (i
 	if sifts && err == nil {
 		err = r.store(ctx, len(b))
 	}
-	onlyLeftOut := r.first == before+1 && r.leftOut == r.last-before && r.last == w.loss.To
+	r.amendRefused(before)
+	onlyLeftOut := r.first == before+1 && r.leftOut == r.last-before && r.last == r.loss.To
 	if !onlyLeftOut && (w.lines > before || err == nil && w.place == goodLine) {
 		r.warn(before + 1)
 	}
@@ -179,8 +184,10 @@ func (r *repeatedWrite) store(ctx context.Context, end int) error {
 func (r *repeatedWrite) sift(ctx context.Context, end int) error {
 	for r.done < end {
 		isCut := slices.ContainsFunc(r.cuts, func(cut int) bool { return r.done < cut && cut <= end })
+		var err error
 		if !isCut && r.w.partial == nil {
-			if err := r.store(ctx, end); !r.isFinal(err) {
+			err = r.store(ctx, end)
+			if !r.isFinal(err) {
 				return err
 			}
 		}
@@ -192,6 +199,7 @@ func (r *repeatedWrite) sift(ctx context.Context, end int) error {
 		case e != nil:
 			r.leaveOut(text[:e.size])
 		case half == 0 || half == len(text):
+			r.noteBadLine(err)
 			r.leaveOut(text)
 		default:
 			if err := r.sift(ctx, r.done+half); err != nil {
@@ -213,6 +221,7 @@ func (r *repeatedWrite) leaveOut(text []byte) {
 	w.advance(countLines(text))
 	if !bytes.HasSuffix(text, newline) {
 		w.place = cutLine
+		r.narrowLoss()
 	}
 }
 
@@ -225,7 +234,7 @@ func (r *repeatedWrite) warn(line int64) {
 		except = fmt.Sprintf(", except for %d of the lines %d to %d", r.leftOut, r.first, r.last)
 	}
 	if host, ok := r.w.host.(hosts.Amending[*LostLines]); ok && r.leftOut > 0 {
-		host.Amend(r.w.loss, fmt.Sprintf("the write was repeated, and the input is stored from line %d on%s", line, except))
+		host.Amend(r.loss, fmt.Sprintf("the write was repeated, and the input is stored from line %d on%s", line, except))
 	} else if r.w.host != nil {
 		r.w.host.Warn(line, "a failed write was repeated", "the input is stored from this line on"+except)
 	}

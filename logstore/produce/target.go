@@ -24,7 +24,7 @@ type Target interface {
 	//
 	// Deprecated: nothing calls it. Return nil.
 	Single() *Producer
-	// Refuse stores the last refused line for the status.
+	// Refuse stores the last refused line for the status. The zero line withdraws it, because a repeated write has stored it.
 	Refuse(line partition.RefusedLine)
 }
 
@@ -58,7 +58,7 @@ func (p *Producer) Choose(int) ([]Log, int, error) { return []Log{p}, 0, nil }
 func (p *Producer) Single() *Producer { return p }
 
 // Refuse implements Target.
-func (p *Producer) Refuse(line partition.RefusedLine) { p.refused.Store(&line) }
+func (p *Producer) Refuse(line partition.RefusedLine) { p.refused.Store(line) }
 
 // Encoding implements Log.
 func (p *Producer) Encoding() Encoding {

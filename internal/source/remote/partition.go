@@ -15,6 +15,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/logstore/refused"
 	"klogfs/internal/logstore/shifts"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -44,7 +45,7 @@ type Partition struct {
 	cached   cachedLog
 	head     head
 	producer producer
-	refused  atomic.Pointer[partition.RefusedLine]
+	refused  refused.Last
 	// history is nil until a text is asked for its numbering. savedHistory reads its file once.
 	history      atomic.Pointer[history]
 	savedHistory func() *shifts.File

@@ -54,7 +54,7 @@ func (p *Partition) ChooseKeyless(size, n int) int {
 func (t *Topic) Single() *produce.Producer { return nil }
 
 // Refuse implements produce.Target.
-func (t *Topic) Refuse(line partition.RefusedLine) { t.refused.Store(&line) }
+func (t *Topic) Refuse(line partition.RefusedLine) { t.refused.Store(line) }
 
 // Refused returns the last line that a writer to the topic has refused, or nil.
 func (t *Topic) Refused() *partition.RefusedLine { return t.refused.Load() }
@@ -84,7 +84,10 @@ func (p *Partition) Choose(int) ([]produce.Log, int, error) { return []produce.L
 func (p *Partition) Single() *produce.Producer { return nil }
 
 // Refuse implements produce.Target.
-func (p *Partition) Refuse(line partition.RefusedLine) { p.refused.Store(&line) }
+func (p *Partition) Refuse(line partition.RefusedLine) { p.refused.Store(line) }
+
+// Refused returns the last line that a writer has refused, or nil.
+func (p *Partition) Refused() *partition.RefusedLine { return p.refused.Load() }
 
 // Encoding implements produce.Log.
 func (p *Partition) Encoding() produce.Encoding {
