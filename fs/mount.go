@@ -149,9 +149,6 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	return m, err
 }
 
-// keepsLocks reports whether klogfs keeps the locks on files, and not the kernel.
-func (m *Mount) keepsLocks() bool { return m.store.Writable() && !m.info.Slow() }
-
 // mayWrite reports whether the caller may write to writable files. It decides like the kernel, by
 // owner, group and umask.
 func (m *Mount) mayWrite(ctx context.Context) bool {
@@ -193,7 +190,8 @@ func (m *Mount) mountOptions() *fuse.MountOptions {
 		// Listing a directory with millions of entries must not look up each one.
 		DisableReadDirPlus:   true,
 		IgnoreSecurityLabels: true,
-		EnableLocks:          m.keepsLocks(),
+		// The kernel would keep locks by node, and the files that produce have several.
+		EnableLocks: m.store.Writable(),
 		// DIRECT_IO_ALLOW_MMAP allows mmap of growing files. Without HANDLE_KILLPRIV_V2 the
 		// kernel requests a security attribute at every write, although no file is setuid.
 		// With ATOMIC_O_TRUNC, Open gets the flag O_TRUNC.

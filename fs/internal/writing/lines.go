@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"syscall"
 
+	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
@@ -37,9 +38,10 @@ type lineHost interface {
 }
 
 var (
-	_ lineHost       = (*lines)(nil)
-	_ lineHost       = behindHost{}
-	_ hosts.Queueing = behindHost{}
+	_ gofs.FileSetlker = (*lines)(nil)
+	_ lineHost         = (*lines)(nil)
+	_ lineHost         = behindHost{}
+	_ hosts.Queueing   = behindHost{}
 )
 
 func newLines(common *handle) *lines {
@@ -120,6 +122,14 @@ func (h *lines) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 		h.stopped = fmt.Errorf("this open file takes no more after a failed sync: %w", err)
 	}
 	return errno
+}
+
+// Setlk keeps the next holder of a lock from overtaking the lines that were written behind.
+func (h *lines) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ uint32) syscall.Errno {
+	if lock.Typ != syscall.F_UNLCK {
+		return 0
+	}
+	return h.awaitBehind(ctx, "unlock")
 }
 
 // Flush ends the last line, unless a process that may continue it has the file open.
