@@ -107,9 +107,22 @@ linters:
             - {pkg: "github.com/twmb/franz-go", desc: "only internal/kafka and internal/serve speak Kafka's protocol"}
         fuse:
           list-mode: lax
-          files: ["$all", "!**/fs/*.go", "!**/internal/test/**"]
+          files: ["$all", "!**/fs/*.go", "!**/fs/internal/{kernel,writing}/*.go", "!**/internal/test/**"]
           deny:
-            - {pkg: "github.com/hanwen/go-fuse", desc: "only fs knows FUSE"}
+            - {pkg: "github.com/hanwen/go-fuse", desc: "only fs, kernel and writing know FUSE"}
+        # The packages below fs: caller, above it kernel, and above both writing.
+        caller:
+          list-mode: lax
+          files: ["**/fs/internal/caller/*.go", "!$test"]
+          allow: ["klogfs/internal/base"]
+          deny:
+            - {pkg: "klogfs", desc: "caller knows only /proc"}
+        kernel:
+          list-mode: lax
+          files: ["**/fs/internal/kernel/*.go", "!$test"]
+          allow: ["klogfs/internal/base", "klogfs/fs/internal/caller"]
+          deny:
+            - {pkg: "klogfs", desc: "kernel knows nothing of logs"}
     errcheck:
       # Messages for people: there is nobody left to tell.
       exclude-functions:

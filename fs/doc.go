@@ -1,51 +1,72 @@
-// Package fs serves a store as a file system through FUSE. Only this package imports go-fuse. It
-// knows no rules of the log: a node translates a file operation into calls of the store, and
-// toErrno turns errors into errnos.
+// Package fs serves a store as a file system through FUSE. It knows no rules of the log: a node translates a file operation
+// into calls of the store. Three packages below it have the rest, and none of them knows a node's type:
 //
-//	store.go           what a mount needs from a store; interrupts.go: waiting for a slow one
-//	mount.go           mounting, options, unmounting
-//	attr.go            inode numbers, modes, timeouts
-//	node_root.go       the root
-//	node_partition.go  a topic-partition, with
-//	  node_write.go    files that produce
-//	  node_view.go     values and other views, with their nodes (view_lookup.go), inode numbers (view_inode.go)
-//	                   and sizes (view_size.go, measuring.go; in a cluster, view_round_trips.go and view_pages.go)
-//	  node_offset.go   records by offset
-//	  node_time.go     records by time
-//	node_raw.go        segments
-//	node_topics.go     topics, with their configuration (node_config.go) and keys (node_keys.go)
-//	node_groups.go     consumer groups, with committed offsets (node_committed.go, node_commit.go)
-//	node_content.go    small files that are generated when they are looked up
+//	internal/kernel    takes each request from the kernel, and passes it to a node
+//	internal/writing   has the open files that produce
+//	internal/caller    tells from /proc who has made a request
+//
+// The mount:
+//
+//	mount.go           mounting, options, unmounting; with mountpoint.go, fusermount.go and mount_errors.go
+//	store.go           what it needs from a store; writing.go: what package writing needs from it
+//	errno.go           errors as errnos; errors_file.go and removals.go tell the user more
+//	late.go            waiting for what was just closed; abandon.go: leaving a wait behind
+//	open_memory.go     the memory of open files
+//	tree.go            all files, for the documentation; readme.go is the README
+//
+// All nodes:
+//
+//	node.go            what they have in common; with dir_handle.go, reply.go, caller.go and assertions.go
+//	attr.go            inode numbers, modes, timeouts; versions.go gives each content a node
+//	node_content.go    small files that are generated at the lookup; node_query.go: at the open
 //	node_command.go    small files that run what is written to them
 //	node_pending.go    files whose lookup waits for a cluster
-//	requests.go        metrics of requests
-//	metrics.go         all metrics as a file
+//	removal_guard.go   rm -r
+//
+// The tree:
+//
+//	node_root.go         the root, with node_control.go, status.go, metrics.go and traffic.go
+//	node_partition.go    a topic-partition, with node_log_start.go and node_schemas.go
+//	  node_write.go      files that produce, with node_write_encoder.go and node_write_guest.go
+//	  node_view.go       values and other views; view_lookup.go has their nodes, and view_inode.go their numbers
+//	  view_size.go       their sizes, with measuring.go and measuring_budget.go; in a cluster, view_round_trips.go and view_pages.go
+//	  node_follow.go     new records
+//	  node_offset.go     records by offset, with xattr.go; node_time.go: by time; node_range.go: ranges of both
+//	node_topics.go       topics, with node_keys.go and node_config.go, which has config_text.go and config_omitted.go
+//	node_groups.go       consumer groups, with node_committed.go, node_commit.go and node_unread.go
+//	node_raw.go          segments
 //
 // # How a record is written
 //
 // For echo x >> orders-0/write:
 //
-//  1. Package fs passes the bytes to the writer of a source.Partition.
-//  2. Package format parses the lines, and produce encodes them as batches. Concurrent writers share a batch.
-//  3. Package partition assigns the offsets, and rolls the segment if it is full or old.
-//  4. Package segment writes the batches to the log file, indexes them, and makes them visible.
+//  1. Each request arrives in kernel.FS, which makes a kernel.Request of it, and calls the node.
+//  2. LOOKUP finds a writeNode (node_write.go). At OPEN, that asks writing.Files for a handle of lines.
+//  3. At WRITE, the handle checks the offset, and passes the bytes to a produce.LineWriter.
+//  4. Package format parses the lines, and produce encodes them as batches. Concurrent writers share a batch.
+//  5. Package partition assigns the offsets, and rolls the segment if it is full or old.
+//  6. Package segment writes the batches to the log file, indexes them, and makes them visible.
+//  7. Each close(2) is a FLUSH. If a line is unfinished, caller.File tells whether the close is the last one, and ends it.
+//     If only RELEASE can tell, readers wait for that (late.go).
 //
 // A Kafka client's batch arrives through package serve, and produce validates it.
 //
-// For a cluster, package remote replaces steps 3 and 4. It numbers the batches for idempotence, keeps up to five in flight, and
+// For a cluster, package remote replaces steps 5 and 6. It numbers the batches for idempotence, keeps up to five in flight, and
 // retries them. Package kafka/cluster combines the batches for one broker into shared requests.
 //
 // # How a record is read
 //
 // For cat orders-0/values:
 //
-//  1. Package fs asks a source.TextReader for the bytes at a position. If the file's size is only an estimate, textfile
-//     serves reads near the end from the end of the log.
-//  2. Package view looks up the position in its text index to find the batch, and decodes ahead on all cores.
-//  3. Package segment reads and verifies the batches.
-//  4. Package format turns each record into a line.
+//  1. LOOKUP finds a viewNode (view_lookup.go). At GETATTR, package caller names the program, and view_size.go decides
+//     whether an estimated size will do.
+//  2. At READ, the viewHandle (node_view.go) asks a source.TextReader for the bytes at a position. If the size is only an
+//     estimate, textfile serves reads near the end from the end of the log.
+//  3. Package view looks up the position in its text index to find the batch, and decodes ahead on all cores.
+//  4. Package segment reads and verifies the batches.
+//  5. Package format turns each record into a line.
 //
-// For a cluster, package remote replaces steps 2 and 3. It finds the offset for the position, and gets the batches from its
+// For a cluster, package remote replaces steps 3 and 4. It finds the offset for the position, and gets the batches from its
 // cache or the leader.
 //
 // The command klogfs cat reads batches directly, and a source.Watcher tells it where the logs end. From a mount, package

@@ -220,7 +220,7 @@ type keyNode struct {
 
 // version returns the identity of the node, which is different for each record of the key.
 func (n *keyNode) version(ctx context.Context) gofs.StableAttr {
-	if r := kernel.Of(ctx); r.IsRetry || r.Thread() == 0 { // only the node can tell which open file a hidden caller has
+	if kernel.Thread(ctx) == 0 { // only the node can tell which open file a hidden caller has
 		return n.m.nodes.unique(n.id)
 	}
 	id := n.guest.identify(n.id)

@@ -9,6 +9,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/timelimit"
 )
 
@@ -28,7 +29,7 @@ func (n *node) lookUpSoon(ctx context.Context, id gofs.StableAttr, out *fuse.Ent
 	if !n.m.info.Slow() {
 		return lookup(ctx, out)
 	}
-	soon, cancel := context.WithCancel(ctx) // a deadline would be logged as a timeout
+	soon, cancel := context.WithCancel(kernel.Of(ctx)) // a deadline would be logged as a timeout
 	defer cancel()
 	defer time.AfterFunc(timelimit.Of(lookupPatience), cancel).Stop()
 	found, errno := lookup(soon, out)

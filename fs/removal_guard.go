@@ -7,10 +7,10 @@ import (
 	"syscall"
 	"time"
 
+	gofs "github.com/hanwen/go-fuse/v2/fs"
+
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
-
-	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
 
 // rm -r goes on after a refusal, and prints nothing for what it removes. So in a topic or in the whole mount, it would delete

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"klogfs/fs/internal/caller"
-
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/fs/internal/caller"
 )
 
 func requestOf(thread int) context.Context {

@@ -7,10 +7,9 @@ import (
 	"sync"
 	"syscall"
 
-	"klogfs/fs/internal/caller"
-	"klogfs/fs/internal/kernel"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
+
+	"klogfs/fs/internal/kernel"
 )
 
 // versions gives each content of a small file a node of its own. So a file that is open keeps its
@@ -20,23 +19,14 @@ type versions struct {
 	mu sync.Mutex
 	// readers counts the open files of a node that only read it.
 	readers map[gofs.StableAttr]int
-	// writers are threads that are about to truncate a file while others read it, or to be shown another size. They get
-	// another node, because the kernel would also truncate what readers have mapped.
-	writers map[caller.ID]bool
-	// truncations counts the nodes that writers got.
-	truncations uint64
 	// lookups counts the nodes that unique has returned.
 	lookups uint64
 }
 
-// id returns the identity of the node for a content.
+// id returns the identity of the node for a content. The lookup after ESTALE gets a node of its own.
 func (v *versions) id(ctx context.Context, file gofs.StableAttr, content ...uint64) gofs.StableAttr {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.writers[kernel.Thread(ctx)] {
-		// A node that only this lookup gets: the thread may never open the file, and look up others.
-		v.truncations++
-		content = []uint64{0, 0, v.truncations} // longer than any real one
+	if kernel.Of(ctx).IsRetry {
+		return v.unique(file)
 	}
 	h := fnv.New64a()
 	for _, part := range content {
@@ -67,7 +57,7 @@ func (v *versions) read(id gofs.StableAttr) (done func()) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.readers == nil {
-		v.readers, v.writers = map[gofs.StableAttr]int{}, map[caller.ID]bool{}
+		v.readers = map[gofs.StableAttr]int{}
 	}
 	v.readers[id]++
 	return func() {
@@ -79,18 +69,13 @@ func (v *versions) read(id gofs.StableAttr) (done func()) {
 	}
 }
 
-// write must be called before a node is opened for writing. It returns ESTALE if the kernel must
-// look up the name again, at most once for each open call. Threads in other PID namespaces all
-// have the ID 0 and can't be distinguished, so they keep the node.
+// write must be called before a node is opened for writing. It returns ESTALE if the writer needs another node: the kernel
+// would also truncate what readers have mapped. Threads in other PID namespaces all have the ID 0 and can't be
+// distinguished, so they keep the node.
 func (v *versions) write(ctx context.Context, id gofs.StableAttr, flags uint32) syscall.Errno {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	thread := kernel.Thread(ctx)
+	r := kernel.Of(ctx)
 	onlyAppends := flags&(syscall.O_ACCMODE|syscall.O_APPEND|syscall.O_TRUNC) == syscall.O_WRONLY|syscall.O_APPEND
-	if thread == 0 || v.readers[id] == 0 || onlyAppends || v.writers[thread] {
-		delete(v.writers, thread)
-		return 0
-	}
-	v.writers[thread] = true
-	return syscall.ESTALE
+	return staleIf(v.readers[id] > 0 && !onlyAppends && r.Thread() != 0 && !r.IsRetry)
 }

@@ -1,7 +1,7 @@
 // Package caller tells from /proc who has made a request. FUSE names only a thread. But whether a record is complete depends on
 // who else has the file open, and on whether its writer was killed. Which size a view must have depends on the program.
 //
-//	id.go          threads and their processes
+//	id.go          threads and their processes; proc.go reads their files
 //	file.go        whether a close is the last one; descriptor.go finds the other descriptors
 //	killed.go      processes that a signal is ending; processes.go has those that work on a file
 //	signals.go     whether a signal asks a waiting caller to end

@@ -89,7 +89,8 @@ func (f *File) Close(thread ID) (State, error) {
 	if state == StillOpen && f.SharesNode {
 		return Hidden, nil
 	}
-	if state == LastClose && !f.Workers.Has(thread) && thread.Killed() != nil { // the same signal may not have ended the workers yet
+	endsByKill := state == LastClose && !f.Workers.Has(thread) && thread.Killed() != nil
+	if endsByKill { // the same signal may not have ended the workers yet
 		return Hidden, nil
 	}
 	return state, nil

@@ -84,8 +84,22 @@ func (r *Request) publish() (end func()) {
 	return func() { running.Delete(r.Cancel) }
 }
 
-// Of returns the request for the context that go-fuse has passed to a node. For any other context, it has no flags.
+type requestKey struct{}
+
+// Value lets Of find the request in the contexts that are derived from it.
+func (r *Request) Value(key any) any {
+	if key == (requestKey{}) {
+		return r
+	}
+	return r.Context.Value(key)
+}
+
+// Of returns the request for the context that go-fuse has passed to a node. Derive other contexts from the result, or they
+// have no flags.
 func Of(ctx context.Context) *Request {
+	if r, ok := ctx.Value(requestKey{}).(*Request); ok {
+		return r
+	}
 	if r, ok := running.Load(ctx.Done()); ok {
 		return r.(*Request)
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"syscall"
 
-	"klogfs/fs/internal/caller"
-	"klogfs/fs/internal/kernel"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 )
 
 // key is the open file of a key. Unless it is truncated, it begins with the value that the key has at the first read or write.

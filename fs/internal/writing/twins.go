@@ -3,9 +3,9 @@ package writing
 import (
 	"time"
 
-	"klogfs/fs/internal/caller"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
+
+	"klogfs/fs/internal/caller"
 )
 
 // /proc tells which node a descriptor belongs to, but not which open file. So no process gets two open files on one node:
