@@ -3,7 +3,7 @@
 //
 //	internal/kernel    takes each request from the kernel, and passes it to a node
 //	internal/writing   has the open files that produce
-//	internal/caller    tells from /proc who has made a request
+//	internal/caller    looks up the caller of a request in /proc
 //
 // The mount:
 //
@@ -32,7 +32,9 @@
 //	  view_size.go       their sizes, with measuring.go and measuring_budget.go; in a cluster, view_round_trips.go and view_pages.go
 //	  node_follow.go     new records
 //	  node_offset.go     records by offset, with xattr.go; node_time.go: by time; node_range.go: ranges of both
-//	node_topics.go       topics, with node_keys.go and node_config.go, which has config_text.go and config_omitted.go
+//	node_topics.go       topics, with
+//	  node_config.go     their settings, with config_text.go and config_omitted.go
+//	  node_keys.go       their keys, with node_keys_reader.go
 //	node_groups.go       consumer groups, with node_committed.go, node_commit.go and node_unread.go
 //	node_raw.go          segments
 //

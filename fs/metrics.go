@@ -16,7 +16,8 @@ import (
 // newRegistry returns the metrics of a mount, of this process and of the store.
 func newRegistry(store, requests metric.Collector) *prometheus.Registry {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewBuildInfoCollector(), requests)
+	process := collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})
+	registry.MustRegister(collectors.NewGoCollector(), process, collectors.NewBuildInfoCollector(), requests)
 	if store != nil {
 		registry.MustRegister(store)
 	}

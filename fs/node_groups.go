@@ -49,8 +49,11 @@ func hasNoCommits(err error) bool {
 	return errors.Is(err, logstore.ErrUnknownGroup) && !errors.Is(err, groups.ErrNotConsumerGroup)
 }
 
-// awaitGroups waits until the groups are known, or the caller is terminated.
-func (n *groupsNode) awaitGroups(ctx context.Context) syscall.Errno {
+// awaitGroups waits until the groups and their commits are known, or the caller is terminated.
+func (n *dirNode) awaitGroups(ctx context.Context) syscall.Errno {
+	if err := n.m.awaitClosed(ctx, kernel.AllTopics); err != nil {
+		return toErrno(err)
+	}
 	return toErrno(kernel.UntilTerminated(ctx, n.m.store.AwaitGroups))
 }
 
@@ -86,6 +89,9 @@ func (n *groupsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 // given. It does nothing if there are none.
 func (n *dirNode) deleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) syscall.Errno {
 	if errno := n.checkGuard(ctx); errno != 0 {
+		return errno
+	}
+	if errno := n.awaitGroups(ctx); errno != 0 {
 		return errno
 	}
 	err := n.m.store.DeleteOffsets(ctx, group, partitions...)
@@ -159,6 +165,9 @@ func (n *groupNode) openOffsets(ctx context.Context) (gofs.FileHandle, error) {
 
 // Readdir lists the partitions that the group has committed offsets for.
 func (n *groupNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
+	if errno := n.awaitGroups(ctx); errno != 0 {
+		return nil, errno
+	}
 	all, err := n.m.store.Group(ctx, n.group)
 	if err != nil && !hasNoCommits(err) {
 		return nil, n.m.errno("list group", n.group, err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -99,7 +100,7 @@ func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	}
 	f.r = r
 	f.attr(&out.Attr)
-	return n.NewInode(ctx, f, f.version(ctx)), 0
+	return n.NewInode(ctx, f, f.version(ctx, written)), 0
 }
 
 // Create creates the file of a key that has no value. The key gets one when the file is closed.
@@ -139,7 +140,7 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 		return errno
 	}
 	f := n.file(ctx, name, []byte(key))
-	written := n.m.writing.Unlink(f.id)
+	written := n.m.writing.Unlink(ctx, f.id)
 	err := n.log.DeleteKey([]byte(key))
 	if written && errors.Is(err, logstore.ErrNoRecord) {
 		return 0
@@ -216,11 +217,14 @@ type keyNode struct {
 	name string // for messages
 	// r was the newest record at the lookup. It is nil if there was none.
 	r *recordNode
+	// locked is the reader that has found a newer record when it locked the file, or nil.
+	locked atomic.Pointer[keyReader]
 }
 
-// version returns the identity of the node, which is different for each record of the key.
-func (n *keyNode) version(ctx context.Context) gofs.StableAttr {
-	if kernel.Thread(ctx) == 0 { // only the node can tell which open file a hidden caller has
+// version returns the identity of the node, which is different for each record of the key. While the key is written, it is
+// unique: the sizes that a writer is shown would cut off what a reader has mapped.
+func (n *keyNode) version(ctx context.Context, written bool) gofs.StableAttr {
+	if written || kernel.Thread(ctx) == 0 { // only the node can tell which open file a hidden caller has
 		return n.m.nodes.unique(n.id)
 	}
 	id := n.guest.identify(n.id)
@@ -254,9 +258,12 @@ func (n *keyNode) attr(a *fuse.Attr) {
 }
 
 // Getattr returns the attributes.
-func (n *keyNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+func (n *keyNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	n.attr(&out.Attr)
-	return n.showOwnSize(ctx, &out.Attr)
+	if h := n.locked.Load(); h != nil {
+		h.showSize(ctx, &out.Attr)
+	}
+	return n.showOwnSize(ctx, f, &out.Attr)
 }
 
 // Setattr works as for any file that produces. If the file isn't open, truncating it to 0 writes
@@ -293,7 +300,8 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 		return nil, 0, n.m.errno("open key", n.name, err)
 	}
 	n.checkSplit()
-	return &keyHandle{h, n.m.nodes.read(n.StableAttr())}, fuse.FOPEN_DIRECT_IO, 0
+	opener := kernel.Thread(ctx).Process()
+	return &keyReader{n: n, opener: opener, done: n.m.nodes.read(n.StableAttr()), value: h, memory: memoryShare{of: &n.m.memory}}, fuse.FOPEN_DIRECT_IO, 0
 }
 
 // checkSplit warns if a key has values in several partitions, of which its file shows only one.
@@ -324,24 +332,4 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 	}
 	n.m.writing.CheckKeys(ctx, n.log, path.Dir(n.path))
 	return n.writeNode.Open(ctx, flags)
-}
-
-// keyHandle is a value that is open for reading.
-type keyHandle struct {
-	h    gofs.FileHandle
-	done func()
-}
-
-// Read reads the value.
-func (h *keyHandle) Read(ctx context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	return h.h.(gofs.FileReader).Read(ctx, b, off)
-}
-
-// Release closes the value.
-func (h *keyHandle) Release(ctx context.Context) syscall.Errno {
-	h.done()
-	if r, ok := h.h.(gofs.FileReleaser); ok {
-		return r.Release(ctx)
-	}
-	return 0
 }

@@ -97,7 +97,7 @@ func (n *writeNode) attr(ctx context.Context, a *fuse.Attr) {
 // Getattr returns the attributes. It notes the size, because the caller may append there.
 func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	n.attr(ctx, &out.Attr)
-	if errno := n.showOwnSize(ctx, &out.Attr); errno != 0 {
+	if errno := n.showOwnSize(ctx, f, &out.Attr); errno != 0 {
 		return errno
 	}
 	if h, ok := f.(writing.Handle); ok && kernel.Of(ctx).Seeks {
@@ -110,8 +110,8 @@ func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.At
 }
 
 // showOwnSize sets the size of the value that the caller is writing, if there is one.
-func (n *writeNode) showOwnSize(ctx context.Context, a *fuse.Attr) syscall.Errno {
-	size, isOwn, err := n.m.writing.SizeFor(ctx, n.id, n.StableAttr())
+func (n *writeNode) showOwnSize(ctx context.Context, f gofs.FileHandle, a *fuse.Attr) syscall.Errno {
+	size, isOwn, err := n.m.writing.SizeFor(ctx, n.id, n.StableAttr(), f)
 	if isOwn {
 		setSize(a, size)
 	}

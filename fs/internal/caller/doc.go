@@ -1,5 +1,6 @@
-// Package caller tells from /proc who has made a request. FUSE names only a thread. But whether a record is complete depends on
-// who else has the file open, and on whether its writer was killed. Which size a view must have depends on the program.
+// Package caller looks up the caller of a request in /proc. FUSE names only a thread. But whether a record is complete depends on
+// the other processes that have the file open, and on whether its writer was killed.
+// Which size a view must have depends on the program.
 //
 //	id.go          threads and their processes; proc.go reads their files
 //	file.go        whether a close is the last one; descriptor.go finds the other descriptors

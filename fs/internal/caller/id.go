@@ -3,6 +3,7 @@ package caller
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,6 +45,11 @@ func (id ID) InProcessOf(other ID) bool {
 	return id == other || id.Process() == other.Process()
 }
 
+// DescendsFrom reports whether a thread belongs to a process or to a descendant of it. All hidden threads count as one process.
+func (id ID) DescendsFrom(process ID) bool {
+	return id == process || slices.Contains(id.upTo(process), process)
+}
+
 // Threads returns all threads of a thread's process, or only that one if klogfs can't see it.
 func (id ID) Threads() []ID {
 	threads := []ID{id}
@@ -61,9 +67,19 @@ func (id ID) HasGroup(gid uint32) bool {
 	return slices.Contains(strings.Fields(field(id.read("status"), "Groups")), fmt.Sprint(gid))
 }
 
-// upTo returns the process of a thread, and then its ancestors up to a process, or as far as klogfs can see them.
+// Family yields the process of a thread, and then its ancestors, as far as klogfs can see them.
+func (id ID) Family() iter.Seq[ID] {
+	return func(yield func(ID) bool) {
+		process := id.Process()
+		for process != 0 && yield(process) {
+			process = process.relative("PPid")
+		}
+	}
+}
+
+// upTo returns the Family of a thread up to a process.
 func (id ID) upTo(last ID) (family []ID) {
-	for process := id.Process(); process != 0; process = process.relative("PPid") {
+	for process := range id.Family() {
 		family = append(family, process)
 		if process == last {
 			break

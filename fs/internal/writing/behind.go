@@ -221,6 +221,16 @@ func (h *lines) awaitBehind(ctx context.Context, operation string) syscall.Errno
 	return h.all.mount.Fail(operation, h.node.Path, h.behind.wait(ctx))
 }
 
+// awaitBehindAtClose is like awaitBehind, but never returns EINTR. dd would close the file again, and take EBADF for success.
+func (h *lines) awaitBehindAtClose(ctx context.Context) syscall.Errno {
+	errno := h.awaitBehind(ctx, "append at close")
+	if errno == syscall.EINTR {
+		err := fmt.Errorf("a signal has ended the wait for the last lines: %w", produce.ErrUnconfirmed)
+		return h.all.mount.Fail("append at close", h.node.Path, err)
+	}
+	return errno
+}
+
 // writingBehind returns the handles that write behind.
 func (all *Files) writingBehind() (behind []*lines) {
 	for _, h := range all.handles() {

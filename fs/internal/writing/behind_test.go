@@ -143,14 +143,15 @@ func TestWriteBehindLimits(t *testing.T) {
 	})
 }
 
-// TestWriteBehindOfKilledWriter checks that lines are stored even if the writer doesn't wait for them.
+// TestWriteBehindOfKilledWriter checks that lines are stored even if the writer doesn't wait for them. Its close
+// must fail with another errno than EINTR, which dd ignores.
 func TestWriteBehindOfKilledWriter(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		h, w := openBehind(t, 0)
 		writeText(h, "a\n")
 		killed, kill := context.WithCancel(t.Context())
 		kill()
-		if got := h.Flush(killed); got != syscall.EINTR {
+		if got := h.Flush(killed); got != syscall.ECANCELED {
 			t.Errorf("close: %v", got)
 		}
 		if got := waitsFor(t, w, nil, func() syscall.Errno { return h.Release(killed) }); got != 0 || len(w.records) != 1 {

@@ -22,11 +22,11 @@ type Files struct {
 
 	mount Mount
 	opts  Options
-	shown caller.Events[shownSize]
+	shown caller.Events[toldSize]
 	// inheritedNothing saves most searches of hasTwin: a process inherits files only when it starts.
 	inheritedNothing caller.Events[nodeOpener]
 
-	// clock counts the opens, and the writes to keys.
+	// clock counts the opens, and the stored values of keys.
 	clock atomic.Int64
 
 	mu    sync.Mutex
@@ -37,8 +37,8 @@ type Files struct {
 type file struct {
 	id   gofs.StableAttr
 	open map[*handle]bool
-	// wroteAt is Files.clock at the last write, if the file is that of a key.
-	wroteAt atomic.Int64
+	// storedAt is Files.clock when a value was last stored, if the file is that of a key.
+	storedAt atomic.Int64
 	// node is the identity of the node that lookups share.
 	node gofs.StableAttr
 	// hadSeveral is set once the file was open twice at the same time.
@@ -103,9 +103,9 @@ func (all *Files) remove(h *handle) {
 	}
 }
 
-// Unlink discards the unfinished records of a deleted file. It reports whether there was an open
+// Unlink discards the unfinished values of a key that is about to be deleted. It reports whether there was an open
 // file. When it returns, records that were being appended are in the log.
-func (all *Files) Unlink(id gofs.StableAttr) bool {
+func (all *Files) Unlink(ctx context.Context, id gofs.StableAttr) bool {
 	all.mu.Lock()
 	var open []*handle
 	if f := all.files[id]; f != nil {
@@ -116,6 +116,9 @@ func (all *Files) Unlink(id gofs.StableAttr) bool {
 	for _, h := range open {
 		h.mu.Lock()
 		h.unlinked = true
+		if h.by.Mode == syscall.O_RDWR {
+			_ = h.w.(*keyWriter).take(ctx) // the open file can still read it, unless it is damaged
+		}
 		h.mu.Unlock()
 	}
 	return len(open) > 0

@@ -30,8 +30,8 @@ type Handle interface {
 	// SeekEnd returns where the next write must begin, for lseek(2). It returns false if the file appends.
 	SeekEnd() (int64, bool)
 
-	// sizeFor returns the size of what was written, if the thread has this open file.
-	sizeFor(thread caller.ID) (size int64, isOwn bool, err error)
+	// shownSize returns the size for the processes that have this open file, or false if they see that of the node.
+	shownSize() (size int64, ok bool, err error)
 }
 
 // handle is what all kinds of Handle have in common. It is the produce.Host of its writer.

@@ -7,14 +7,13 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
 )
 
 // key is the open file of a key. Unless it is truncated, it begins with the value that the key has at the first read or write.
 //
-// A lock works as on NFS: getting one forgets that value, and giving up an exclusive one stores the new value. So a program
-// can count, for example with Python's open(path, "r+") and fcntl.flock.
+// Locks work as on NFS. A file that can read takes the value again after it has got a lock, and an unlock stores what was written.
+// So a program can count, for example with Python's open(path, "r+") and fcntl.flock.
 type key struct {
 	value
 	writer *keyWriter
@@ -47,36 +46,21 @@ func (h *key) Read(ctx context.Context, b []byte, off int64) (fuse.ReadResult, s
 }
 
 // Setlk is called after the file has got a lock, and before it gives up an exclusive one.
-func (h *key) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ uint32) (errno syscall.Errno) {
-	if lock.Typ == syscall.F_UNLCK {
-		errno = h.finish(ctx, func() bool {
-			isDue := h.isChanged()
-			h.wrote = h.wrote || isDue // so Release stores no empty value again
-			return isDue
-		})
+func (h *key) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ uint32) syscall.Errno {
+	if lock.Typ == syscall.F_UNLCK { // an empty value waits for the close: Python may still have the text in its buffer
+		return h.finish(ctx, func() bool { return h.w.Pending() && h.writer.failed == nil })
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.isChanged() {
+	isChanged := h.w.Pending() || h.isEmpty() && h.writer.replaces
+	if h.by.Mode == syscall.O_RDWR && (!isChanged || h.writer.failed != nil) {
 		h.writer.restart()
-		h.emptied = h.isEmpty() // a file that has created the key still stores an empty value
-		h.wrote = false
 	}
-	return errno
+	return 0
 }
 
-// isChanged reports whether the file has a value that isn't stored. The caller must hold mu.
-func (h *key) isChanged() bool {
-	isEmptied := h.isEmpty() && h.writer.replaces && h.emptyErr == nil
-	return h.w.Pending() || isEmptied && !h.isRewritten()
-}
-
-// sizeFor also returns the size of the value that the file would take now.
-func (h *key) sizeFor(thread caller.ID) (size int64, isOwn bool, err error) {
-	isHidden := thread == 0 && h.by.Opener == 0 // each such caller has a node of its own
-	if !isHidden && !h.isOpenIn(thread) {
-		return 0, false, nil
-	}
+// shownSize also returns the size of the value that the file would take now.
+func (h *key) shownSize() (size int64, ok bool, err error) {
 	if h.writer.hasValue.Load() {
 		return h.size.Load(), true, nil
 	}
@@ -84,16 +68,11 @@ func (h *key) sizeFor(thread caller.ID) (size int64, isOwn bool, err error) {
 	return newest.size, true, err
 }
 
-// Write changes the value.
-func (h *key) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
-	h.file.wroteAt.Store(h.all.clock.Add(1))
-	return h.value.Write(ctx, data, off)
-}
-
 // Truncate changes the size of the value.
 func (h *key) Truncate(ctx context.Context, size int64) syscall.Errno {
 	h.mu.Lock()
 	h.emptiedAt = h.all.clock.Load()
+	h.wrote = h.w.Pending() // what was stored no longer counts
 	h.mu.Unlock()
 	return h.value.Truncate(ctx, size)
 }
@@ -104,6 +83,11 @@ func (h *key) Flush(ctx context.Context) syscall.Errno { return h.close(ctx, h.e
 // Release ends the value.
 func (h *key) Release(ctx context.Context) syscall.Errno { return h.endValue(ctx, h.isRewritten) }
 
-// isRewritten reports whether another file has written to the key since this one was truncated. As in an ordinary file, that
-// outlasts the truncation, as in a shell's `(flock 9; echo new > key) 9> key`.
-func (h *key) isRewritten() bool { return h.file.wroteAt.Load() > h.emptiedAt }
+// isRewritten reports whether a later value outlasts this file's truncation, as in an ordinary file. Another file has stored
+// one, as in a shell's `(flock 9; echo new > key) 9> key`, or the same process is writing one, as the cp of uutils does.
+func (h *key) isRewritten() bool {
+	isWriting := func(o *handle) bool {
+		return h.by.Process != 0 && o.by.Process == h.by.Process && o.size.Load() > 0 && o.by.Workers.Count() > 0
+	}
+	return len(h.others(isWriting)) > 0 || h.file.storedAt.Load() > h.emptiedAt
+}

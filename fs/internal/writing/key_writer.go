@@ -1,6 +1,7 @@
 package writing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -21,9 +22,10 @@ type keyWriter struct {
 	h *handle
 	// replaces is set once the file has done more than append.
 	replaces bool
-	// hasValue is set once the file has taken the key's value, or needs none. unreadable is set if a write has failed at that.
-	hasValue   atomic.Bool
-	unreadable error
+	// hasValue is set once the file has taken the key's value, or needs none.
+	hasValue atomic.Bool
+	// failed fails all changes until a restart, because a part of the value is missing.
+	failed error
 	// base is the record with whose value the new one begins. appended counts the bytes after that value.
 	base     keyRecord
 	appended atomic.Int64
@@ -60,10 +62,9 @@ func (w *keyWriter) SetHost(host produce.Host) { setHost(w.ValueWriter, host) }
 // Discard loses the value.
 func (w *keyWriter) Discard(cause error) error {
 	w.appended.Store(0)
-	if value, ok := w.ValueWriter.(hostedWriter); ok {
-		return value.Discard(cause)
-	}
-	return nil
+	lost := w.ValueWriter.(hostedWriter).Discard(cause)
+	w.failed = cmp.Or(w.failed, lost)
+	return lost
 }
 
 // take begins the value with the key's newest one, unless the file has a value.
@@ -79,21 +80,23 @@ func (w *keyWriter) take(ctx context.Context) error {
 	return nil
 }
 
-// takeToChange is like take. After an error, it always fails, because a part of the value is missing.
-func (w *keyWriter) takeToChange() error {
-	if w.unreadable == nil {
-		w.unreadable = w.take(w.h.request)
+// change takes the value, and calls a function that changes it.
+func (w *keyWriter) change(f func() (int, error)) (n int, _ error) {
+	if w.failed == nil {
+		w.failed = w.take(w.h.request)
 	}
-	return w.unreadable
+	if w.failed == nil {
+		n, w.failed = f()
+	}
+	return n, w.failed
 }
 
 // WriteAt writes at a position.
 func (w *keyWriter) WriteAt(b []byte, off int64) (int, error) {
-	if err := w.takeToChange(); err != nil {
-		return 0, err
-	}
-	w.replaces = true
-	return w.ValueWriter.WriteAt(b, off)
+	return w.change(func() (int, error) {
+		w.replaces = true
+		return w.ValueWriter.WriteAt(b, off)
+	})
 }
 
 // Truncate changes the size.
@@ -101,34 +104,32 @@ func (w *keyWriter) Truncate(size int64) error {
 	if size == 0 { // so a damaged value can be replaced
 		w.hasValue.Store(true)
 	}
-	if err := w.takeToChange(); err != nil {
-		return err
-	}
-	w.replaces = true
-	return w.ValueWriter.Truncate(size)
+	_, err := w.change(func() (int, error) {
+		w.replaces = true
+		return 0, w.ValueWriter.Truncate(size)
+	})
+	return err
 }
 
 // WriteContext appends.
 func (w *keyWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
-	if err := w.takeToChange(); err != nil {
-		return 0, err
-	}
-	n, err := w.ValueWriter.WriteContext(ctx, b)
-	if w.replaces {
-		return n, err
-	}
-	w.h.file.storing.Lock()
-	defer w.h.file.storing.Unlock()
-	w.appended.Add(int64(n))
-	if err == nil {
-		err = w.checkSize()
-	}
-	if err != nil {
-		_ = w.Discard(err) // it only repeats the error
-		w.replaces = true  // nothing is left to append
-		return 0, err
-	}
-	return n, nil
+	return w.change(func() (int, error) {
+		n, err := w.ValueWriter.WriteContext(ctx, b)
+		if w.replaces {
+			return n, err
+		}
+		w.h.file.storing.Lock()
+		defer w.h.file.storing.Unlock()
+		w.appended.Add(int64(n))
+		if err == nil {
+			err = w.checkSize()
+		}
+		if err != nil {
+			_ = w.Discard(err) // it only repeats the error
+			return 0, err
+		}
+		return n, nil
+	})
 }
 
 // checkSize returns an error unless the appends of all open files fit into one record. Shells would ignore that error at close(2).
@@ -170,28 +171,44 @@ func (w *keyWriter) rebase(ctx context.Context) error {
 	return nil
 }
 
-// FlushContext stores the value. Later appends continue it.
-func (w *keyWriter) FlushContext(ctx context.Context) error {
+// FlushContext stores the value, unless a write has failed.
+func (w *keyWriter) FlushContext(ctx context.Context) (err error) {
 	w.h.file.storing.Lock()
 	defer w.h.file.storing.Unlock()
-	defer w.flushed()
-	if w.replaces {
-		return w.ValueWriter.FlushContext(ctx)
+	if w.failed == nil {
+		err = w.store(ctx)
+		w.failed = err
 	}
-	if err := w.rebase(ctx); err != nil {
-		return err
+	if w.failed == nil {
+		w.failed = w.h.Hold(int(w.h.size.Load()))
 	}
-	if !w.Pending() && w.base.exists { // the file has only created the key, and another one has given it a value
-		return nil
-	}
-	return w.ValueWriter.FlushContext(ctx)
-}
-
-func (w *keyWriter) flushed() {
-	w.appended.Store(0)
-	if w.h.appends.Load() { // otherwise the kernel's offsets go on
+	if w.h.appends.Load() { // later appends continue the key's newest value
 		w.restart()
 	}
+	return err
+}
+
+// store appends the record. The file keeps the value, because the kernel's offsets go on.
+func (w *keyWriter) store(ctx context.Context) error {
+	if !w.replaces {
+		if err := w.rebase(ctx); err != nil {
+			return err
+		}
+		if !w.Pending() && w.base.exists { // the file has only created the key, and another one has given it a value
+			return nil
+		}
+	}
+	kept := make([]byte, w.h.size.Load())
+	w.ReadAt(kept, 0)
+	if err := w.ValueWriter.FlushContext(ctx); err != nil {
+		return err
+	}
+	w.h.file.storedAt.Store(w.h.all.clock.Add(1))
+	w.restart()
+	w.Begin(kept)
+	w.replaces = true
+	w.hasValue.Store(true)
+	return nil
 }
 
 // restart makes the file like one that was just opened without O_TRUNC.
@@ -201,6 +218,7 @@ func (w *keyWriter) restart() {
 	w.SetHost(w.h)
 	w.base = keyRecord{}
 	w.replaces = false
-	w.unreadable = nil
+	w.failed = nil
+	w.appended.Store(0)
 	w.hasValue.Store(false)
 }

@@ -136,7 +136,7 @@ func (h *lines) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ uint
 func (h *lines) Flush(ctx context.Context) syscall.Errno {
 	defer h.awaitWarnings(ctx)
 	errno := h.close(ctx, h.endsRecord)
-	behind := h.awaitBehind(ctx, "append at close")
+	behind := h.awaitBehindAtClose(ctx)
 	return cmp.Or(errno, behind)
 }
 
@@ -144,7 +144,7 @@ func (h *lines) Flush(ctx context.Context) syscall.Errno {
 func (h *lines) Release(ctx context.Context) syscall.Errno {
 	return h.end(ctx, func(ctx context.Context) syscall.Errno {
 		errno := h.finish(ctx, h.w.Pending)
-		behind := h.awaitBehind(ctx, "append at close")
+		behind := h.awaitBehindAtClose(ctx)
 		return cmp.Or(errno, behind)
 	})
 }
