@@ -300,8 +300,10 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 		return nil, 0, n.m.errno("open key", n.name, err)
 	}
 	n.checkSplit()
-	opener := kernel.Thread(ctx).Process()
-	return &keyReader{n: n, opener: opener, done: n.m.nodes.read(n.StableAttr()), value: h, memory: memoryShare{of: &n.m.memory}}, fuse.FOPEN_DIRECT_IO, 0
+	reader := &keyReader{n: n, value: h, memory: memoryShare{of: &n.m.memory}}
+	reader.opener = kernel.Thread(ctx).Process()
+	reader.done = n.m.nodes.read(n.StableAttr())
+	return reader, fuse.FOPEN_DIRECT_IO, 0
 }
 
 // checkSplit warns if a key has values in several partitions, of which its file shows only one.

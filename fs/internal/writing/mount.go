@@ -25,7 +25,7 @@ type Mount interface {
 	Report(operation, path string, err error, kind, keep string)
 	// Amend replaces the line of a kind, because a repeated write has had another outcome.
 	Amend(path string, err error, kind, outcome string)
-	// Warn reports a write that has succeeded, but is probably a mistake. line is 0 if there is none.
+	// Warn reports a write that has succeeded, but is probably a mistake. Without a line, pass 0.
 	Warn(path string, line int64, message, detail string)
 	// NewShare returns an empty share of the memory for open files. If it is unlimited, it may exceed that while others are small.
 	NewShare(unlimited bool) Share
