@@ -23,8 +23,13 @@ func newBlob(h *handle, content source.ValueWriter, flags uint32) *blob {
 	return &blob{value: newValue(h, content, flags)}
 }
 
-// Write replaces the empty files on the same node, as after a shell's `cmd > /dev/stdout`.
+// Write replaces the empty files on the same node, as after a shell's `cmd > /dev/stdout`. It warns if a close has ended
+// the value too early.
 func (h *blob) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
+	if h.idle.Load() && h.size.Load() > 0 {
+		h.Warn(0, "the value is split", "a process that klogfs couldn't see wrote after the last close, so its part is another record; "+
+			"write the value with one program, as in `{ …; } | cat > write.blob`")
+	}
 	if h.by.SharesNode {
 		h.replaceEmpty(h.isOnNodeOf)
 	}
