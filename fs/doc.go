@@ -30,6 +30,8 @@
 //	  node_write.go      files that produce, with node_write_encoder.go and node_write_guest.go
 //	  node_view.go       values and other views; view_lookup.go has their nodes, and view_inode.go their numbers
 //	  view_size.go       their sizes, with measuring.go and measuring_budget.go; in a cluster, view_round_trips.go and view_pages.go
+//	  view_tail.go       the nodes that tail gets; view_splice.go: making cat use read(2)
+//	  events.go          inotify events for open views; events_start.go: whether a mount can make them
 //	  node_follow.go     new records
 //	  node_offset.go     records by offset, with xattr.go; node_time.go: by time; node_range.go: ranges of both
 //	node_topics.go       topics, with

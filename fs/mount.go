@@ -75,15 +75,19 @@ type Mount struct {
 	root     *rootNode
 	kernel   *kernel.FS
 	writing  *writing.Files
+	events   events
 	releases kernel.Releases
 	removed  removals
 	guard    removalGuard
 	nodes    versions
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
-	// measuring and lastOpened are for the attributes of views.
+	// measuring, lastOpened and openViews are for the attributes of views.
 	measuring  measuring
 	lastOpened lastOpened
+	openViews  openViews
+	// hasPassthrough is set if the kernel offers passthrough, and this process may use it.
+	hasPassthrough bool
 	// noPassthrough holds the log directories whose files the kernel can't read without klogfs,
 	// because of their file system.
 	noPassthrough map[string]bool
@@ -131,7 +135,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	m.registry = newRegistry(m.can.Metrics, m.kernel.Metrics.Collect)
 	m.metrics.registry = m.registry
 	addFusermountToPath()
-	m.server, err = fuse.NewServer(m.kernel, point, m.mountOptions())
+	noEvents, err := m.mountServer()
 	if err != nil {
 		return nil, markUnknownOption(mountError(point, err), opts.Extra)
 	}
@@ -143,6 +147,8 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	if mounted != nil {
 		m.inProc = caller.Mount{ID: mounted.ID, Device: mounted.Minor}
 	}
+	m.startEvents(noEvents)
+	m.hasPassthrough = m.server.KernelSettings().Flags64()&fuse.CAP_PASSTHROUGH != 0 && os.Geteuid() == 0 && mountsItself()
 	// The mount exists already. Don't call WaitMount: it opens a file in the mount, and a
 	// process that is killed while it waits for its own answer never ends.
 	go m.server.Serve()
@@ -208,12 +214,13 @@ func (m *Mount) panicked(cause any) fuse.Status {
 
 // passthrough reports whether the kernel can read the sealed segments in a log directory
 // without klogfs.
-func (m *Mount) passthrough(logDir string) bool { return !m.noPassthrough[logDir] && os.Geteuid() == 0 }
+func (m *Mount) passthrough(logDir string) bool { return m.hasPassthrough && !m.noPassthrough[logDir] }
 
 // Wait returns when the mount has ended.
 func (m *Mount) Wait() {
 	m.server.Wait()
 	m.stopWatching()
+	m.events.close()
 	mounted, err := mountedAt(m.point)
 	m.writing.FinishLate(err != nil || mounted != nil && mounted.Minor == m.inProc.Device) // an aborted mount stays in the tree
 	m.writing.FinishBehind()
@@ -229,6 +236,7 @@ func (m *Mount) Unmount() error { return m.server.Unmount() }
 // Detach removes the mount from the tree immediately, unless that was done before. The mount ends
 // when its last file is closed. Detach returns when the lines that were written behind are stored.
 func (m *Mount) Detach() error {
+	m.events.close()
 	defer m.writing.FinishBehind()
 	defer func() { _ = m.awaitClosed(context.Background(), kernel.AllTopics) }() // only the context can fail it
 	if mounted, err := mountedAt(m.point); err != nil || mounted == nil || mounted.Minor != m.inProc.Device {

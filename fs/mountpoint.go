@@ -86,7 +86,10 @@ func IsMounted(source string) bool {
 	return slices.ContainsFunc(mounts, func(m *mountinfo.Info) bool { return m.Source == source && isWritable(m) })
 }
 
-func isWritable(m *mountinfo.Info) bool { return strings.HasPrefix(m.VFSOptions, "rw") }
+func isWritable(m *mountinfo.Info) bool {
+	options := strings.Split(m.VFSOptions, ",")
+	return options[0] == "rw" && !slices.Contains(options, readOnlyMark)
+}
 
 // CheckMountPoint checks that this machine can mount, and that a path can be a mount point. The
 // path needn't exist, but its parent must. It isn't created. A dead klogfs mount at the path is

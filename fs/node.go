@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"path"
+	"strings"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -18,9 +19,14 @@ type node struct {
 }
 
 // Setattr refuses all changes.
-func (n *node) Setattr(context.Context, gofs.FileHandle, *fuse.SetAttrIn, *fuse.AttrOut) syscall.Errno {
+func (n *node) Setattr(_ context.Context, _ gofs.FileHandle, in *fuse.SetAttrIn, _ *fuse.AttrOut) syscall.Errno {
+	if _, changesMode := in.GetMode(); changesMode || n.m.changesOwner(in) {
+		return n.refuse(cmp.Or(n.Path(nil), "."), errFixedAccess)
+	}
 	return n.denied()
 }
+
+var errFixedAccess = errors.New("modes and owners can't be changed; set them for all files with the mount's --umask, --uid and --gid")
 
 // changesOwner reports whether a request changes the owner or group of a file. Tools that
 // preserve owners set them even if they are the same.
@@ -139,9 +145,14 @@ func (n *dirNode) Link(context.Context, gofs.InodeEmbedder, string, *fuse.EntryO
 }
 
 // Rename refuses.
-func (n *dirNode) Rename(context.Context, string, gofs.InodeEmbedder, string, uint32) syscall.Errno {
+func (n *dirNode) Rename(_ context.Context, name string, _ gofs.InodeEmbedder, _ string, _ uint32) syscall.Errno {
+	if stem, _, _ := strings.Cut(name, "."); stem == "write" {
+		return n.refuse(n.pathOf(name), errNoRotation)
+	}
 	return n.denied()
 }
+
+var errNoRotation = errors.New("this file can't be renamed; switch off the logger's rotation, or it may stop writing; retention limits the log's size")
 
 // directory is a node that embeds dirNode.
 type directory interface {

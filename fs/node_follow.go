@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,8 +26,8 @@ type followNode struct {
 	format logstore.Format
 }
 
-// attr fills in the attributes. The size is 0, because it is unknown.
-func (n *followNode) attr(a *fuse.Attr) { n.m.fileAttr(a, 0, n.p.ModTime()) }
+// attr fills in the attributes.
+func (n *followNode) attr(a *fuse.Attr) { n.m.fileAttr(a, followSize, n.p.ModTime()) }
 
 // Getattr returns the attributes.
 func (n *followNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
@@ -55,6 +56,8 @@ func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 type followHandle struct {
 	f Follower
 	n *followNode
+	// wasRead is set after the first read(2).
+	wasRead atomic.Bool
 
 	mu sync.Mutex
 	// late has the reads that were left behind, oldest first. Their text is still due.
@@ -64,6 +67,9 @@ type followHandle struct {
 // Read returns what was appended since the last read. It waits until there is something, unless O_NONBLOCK
 // is set.
 func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.ReadResult, syscall.Errno) {
+	if h.refusesSplice(kernel.Of(ctx)) {
+		return nil, syscall.EINVAL
+	}
 	noWait := kernel.Of(ctx).NoWait
 	if noWait {
 		canceled, cancel := context.WithCancel(ctx)

@@ -217,7 +217,7 @@ func (n *rawFileNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, ui
 		return nil, 0, syscall.ESTALE
 	}
 	h := &sealedHandle{rawHandle{n, r}}
-	if n.m.noPassthrough[n.p.LogDir()] {
+	if !n.m.passthrough(n.p.LogDir()) {
 		return &h.rawHandle, fuse.FOPEN_KEEP_CACHE, 0
 	}
 	return h, fuse.FOPEN_KEEP_CACHE, 0

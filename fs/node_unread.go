@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -81,7 +82,8 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return n.viewNode.Open(ctx, flags)
 	}
 	opener := kernel.Thread(ctx)
-	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: caller.Open(*n.inProc(), opener, caller.GuessUser), duckDB: opener.DuckDB()}
+	h := &unreadHandle{viewHandle: n.opened(ctx, r), file: n, group: r, by: caller.Open(*n.inProc(), opener, caller.GuessUser), duckDB: opener.DuckDB()}
+	h.commits = true
 	h.isRclone = opener.Program().Name == "rclone"
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
@@ -98,6 +100,7 @@ type unreadHandle struct {
 	group   GroupReader
 	by      *caller.File
 	release kernel.Release
+	wasRead atomic.Bool
 
 	mu sync.Mutex
 	// duckDB tells whether DuckDB reads the file. The first read turns HasDuckDB into one of the other values.
@@ -113,6 +116,7 @@ type unreadHandle struct {
 // Read reads the text.
 func (h *unreadHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	h.n.m.releases.End(&h.release)
+	h.wasRead.Store(true)
 	h.noteReader(kernel.Thread(ctx))
 	return h.viewHandle.Read(ctx, dest, off)
 }
@@ -135,6 +139,7 @@ func (h *unreadHandle) noteReader(thread caller.ID) {
 // Flush is called at each close(2). It commits what was read to the end, unless a process that
 // may still be working on the records has the file open.
 func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
+	h.findEndForCat(ctx)
 	if !h.group.Pending() {
 		h.noteKill(h.by.KilledWorker(kernel.Thread(ctx)))
 		return 0

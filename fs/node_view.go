@@ -31,8 +31,8 @@ type viewNode struct {
 	only   logstore.Selection
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
 	shownIno atomic.Uint64
-	// lacksSize is set while the kernel has unknownSize.
-	lacksSize atomic.Bool
+	// lacksSize is set while the kernel has unknownSize, and isExact while it has the length of the text.
+	lacksSize, isExact atomic.Bool
 	// lookedUp is the text whose size a network was asked for last. The file that is opened next goes on with it.
 	lookedUp atomic.Pointer[lookedUpText]
 
@@ -57,22 +57,28 @@ func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.Att
 	program := kernel.Thread(ctx).Program()
 	size, err := n.announceTo(ctx, program)
 	if err == nil && !size.exact {
-		size.bytes, err = n.sizeFor(ctx, program, size)
+		size.bytes, size.exact, err = n.sizeFor(ctx, program, size)
 	}
 	if err == nil {
 		err = n.renumber(ctx, program, size.text)
 	}
-	return n.attr(&out.Attr, size.bytes, err)
+	return n.attr(ctx, &out.Attr, size, err)
 }
 
 // attr fills in the attributes, or returns the errno for err.
-func (n *viewNode) attr(a *fuse.Attr, size int64, err error) syscall.Errno {
+func (n *viewNode) attr(request context.Context, a *fuse.Attr, size announced, err error) syscall.Errno {
 	if err != nil {
 		return n.m.errno("stat view", n.p.Name(), err)
 	}
-	n.m.fileAttr(a, size, n.p.ModTime())
+	n.m.fileAttr(a, size.bytes, n.p.ModTime())
 	setBlockSize(a)
-	n.lacksSize.Store(size == unknownSize)
+	n.lacksSize.Store(size.bytes == unknownSize)
+	n.isExact.Store(size.exact)
+	growth := kernel.InexactSize
+	if size.exact {
+		growth = kernel.ExactSize
+	}
+	kernel.Of(request).Growth = growth
 	return 0
 }
 
@@ -90,7 +96,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
 	if r := n.reader(); r != nil {
-		return n.opened(r.Again()), fuse.FOPEN_DIRECT_IO, 0
+		return n.opened(ctx, r.Again()), fuse.FOPEN_DIRECT_IO, 0
 	}
 	h, err := n.openFirst(ctx)
 	if err != nil {
@@ -99,8 +105,9 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
 
-func (n *viewNode) opened(r TextReader) *viewHandle {
-	h := &viewHandle{r: r, n: n}
+func (n *viewNode) opened(request context.Context, r TextReader) *viewHandle {
+	h := &viewHandle{r: r, n: n, opener: kernel.Thread(request), stopEvents: n.m.watchView(request, n)}
+	n.m.openViews.add(h)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.open = append(n.open, h)
@@ -108,6 +115,8 @@ func (n *viewNode) opened(r TextReader) *viewHandle {
 }
 
 func (n *viewNode) closed(h *viewHandle) {
+	h.stopEvents()
+	n.m.openViews.remove(h)
 	if h.opened != nil {
 		n.m.lastOpened.CompareAndDelete(h.opened.thread, h.opened)
 	}
@@ -135,8 +144,12 @@ func (n *viewNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) sysca
 
 // viewHandle is a view that is open.
 type viewHandle struct {
-	r TextReader
-	n *viewNode
+	r          TextReader
+	n          *viewNode
+	opener     caller.ID
+	stopEvents func()
+	// commits is set if finding the end commits for a group.
+	commits bool
 	// opened is its entry in Mount.lastOpened, or nil.
 	opened  *openedText
 	pastEnd pagesPastEnd
@@ -146,6 +159,9 @@ type viewHandle struct {
 
 // Read reads the text.
 func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	if h.refusesPages(kernel.Of(ctx), off) {
+		return nil, syscall.EINVAL
+	}
 	if r, ok := h.r.(source.EstimatingReader); ok {
 		r.SetUpperHalf(h.n.upperHalf(kernel.Thread(ctx)))
 	}

@@ -47,7 +47,7 @@ func (closedReader) SizeContext(context.Context) (int64, error) { return 0, fs.E
 // TestStatWhileClosing checks that stat works while another program closes the file.
 func TestStatWhileClosing(t *testing.T) {
 	n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{records: []string{"abc"}}}
-	n.opened(closedReader{})
+	n.opened(t.Context(), closedReader{})
 	var out fuse.AttrOut
 	if errno := n.Getattr(t.Context(), nil, &out); errno != 0 || out.Size != 4 {
 		t.Errorf("stat: %v, %d bytes", errno, out.Size)
@@ -82,7 +82,7 @@ func TestSignalsToReaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}}
-			h := n.opened(slowReader{test.takes})
+			h := n.opened(t.Context(), slowReader{test.takes})
 			raw := kernel.New(oneFile{fuse.NewDefaultRawFileSystem(), h}, nil, kernel.Options{})
 			ctx := &fuse.Context{Cancel: test.cancel, Caller: fuse.Caller{Pid: uint32(test.pid)}}
 			b := make([]byte, 10)
@@ -117,7 +117,7 @@ func TestStatLeavesWaitForSchema(t *testing.T) {
 	signaled := make(chan struct{})
 	close(signaled)
 	n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}, format: logstore.FormatDecoded}
-	h := n.opened(stuckReader{found: t.Context().Done()})
+	h := n.opened(t.Context(), stuckReader{found: t.Context().Done()})
 	ctx := &fuse.Context{Cancel: signaled, Caller: fuse.Caller{Pid: uint32(fixture.Terminated(t))}}
 	if errno := n.Getattr(ctx, h, &fuse.AttrOut{}); errno != syscall.EINTR {
 		t.Errorf("stat: %v", errno)

@@ -131,7 +131,7 @@ func (n *writeNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Set
 		}
 	}
 	if n.refusesAccessChange(ctx, in, n.m.writing.IsOpen(n.id)) {
-		return syscall.EPERM
+		return n.refuse(n.path, errFixedAccess)
 	}
 	n.attr(ctx, &out.Attr)
 	return 0

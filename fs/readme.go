@@ -13,6 +13,8 @@ const (
 	// writes is for commands that change something, and logDirs for those that a cluster's mount doesn't have.
 	writes needs = 1 << iota
 	logDirs
+	// inotify is for commands that may wait for events.
+	inotify
 )
 
 // readmeExamples are the commands in the README of a mount, if they work there.
@@ -28,7 +30,7 @@ var readmeExamples = []struct {
 	{writes, `cp file orders-0/write.blob             produce a whole file as one value`},
 	{writes, `cat batches > orders-0/write.batch      produce record batches, as a producer sends them`},
 	{reads, `cat orders-0/values                     read all values, one per line`},
-	{reads, `tail -f orders-0/values                 print the last values and wait for more`},
+	{inotify, `tail -f orders-0/values                 print the last values and wait for more`},
 	{reads, `cat orders-0/offset/0                   read one record's value, byte for byte`},
 	{reads, `cat orders-0/offset/0.json              read the whole record as JSON`},
 	{reads, `cat orders-0/offset/10..20              read the records from 10 to 19, one per line`},
@@ -68,11 +70,21 @@ estimated size. raw/, segments/ and keys/ need all records, so they don't exist 
 For them, copy the cluster with klogfs mirror, and mount the copy.
 `
 
+const readmeWithoutEvents = `
+To wait for new records, use cat orders-0/follow. This mount makes no inotify events,
+so tail -f prints nothing new if it is that of uutils. status.json has the reason.
+`
+
 // readme is the README of the mount.
 func (m *Mount) readme(context.Context) (content, error) {
 	has, end := logDirs, readmeEnd
 	if m.can.Raw == nil {
 		has, end = reads, readmeEnd+readmeCluster
+	}
+	if m.events.whyNone() == nil {
+		has |= inotify
+	} else {
+		end += readmeWithoutEvents
 	}
 	var b strings.Builder
 	b.WriteString("This is a klogfs mount. It shows the topics and records of " + m.info.What + " as files.\n")

@@ -45,6 +45,10 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 	if m.info.Partitioner != (partitioner.Partitioner{}) {
 		st.Partitioner = m.info.Partitioner.String()
 	}
+	st.Inotify = true
+	if err := m.events.whyNone(); err != nil {
+		st.Inotify, st.InotifyError = false, err.Error()
+	}
 	if m.can.Describe != nil {
 		m.can.Describe(&st)
 	}

@@ -2,13 +2,11 @@ package fs
 
 import (
 	"context"
-	"path"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
@@ -19,19 +17,19 @@ import (
 func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	v := file.view()
 	id := v.number.id(0)
-	if input := n.inputOfTail(ctx, v); input != nil {
-		size, err := input.announce(ctx)
-		return input.Operations().EmbeddedInode(), input.attr(&out.Attr, size.bytes, err)
+	if open := n.openInTail(ctx, v); open != nil {
+		size, err := open.announce(ctx)
+		return open.Operations().EmbeddedInode(), open.attr(ctx, &out.Attr, size, err)
 	}
 	if n.m.sizesTakeRoundTrips() { // the kernel may look up a name twice before the stat or open that needs the answer
-		return n.NewInode(ctx, file, n.m.nodes.unique(id)), v.attr(&out.Attr, unknownSize, nil)
+		return n.NewInode(ctx, file, n.m.nodes.unique(id)), v.attr(ctx, &out.Attr, announced{bytes: unknownSize}, nil)
 	}
 	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 		size, err := v.announce(ctx)
 		if err == nil && !size.exact && n.m.opts.ExactSizes && !n.m.info.Slow() {
 			size = v.measureBriefly(ctx, size)
 		}
-		if errno := v.attr(&out.Attr, size.bytes, err); errno != 0 {
+		if errno := v.attr(ctx, &out.Attr, size, err); errno != 0 {
 			return nil, errno
 		}
 		v.keepForOpen(size)
@@ -42,23 +40,6 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before)
 		return n.NewInode(ctx, file, withEdition(id, content)), 0
 	})
-}
-
-// inputOfTail returns the node that a view has now, if that is the standard input of a caller that is tail. The tail of
-// uutils opens its input again by name. If it got another node, its input would look deleted, and it would print nothing.
-func (n *node) inputOfTail(ctx context.Context, v *viewNode) *viewNode {
-	child := n.GetChild(path.Base(v.name))
-	if child == nil {
-		return nil
-	}
-	file, ok := child.Operations().(viewFile)
-	if !ok || file.view().reader() == nil || file.view().p.ID() != v.p.ID() || kernel.Thread(ctx).Program().Name != "tail" {
-		return nil
-	}
-	if !file.view().inProc().IsInputOf(kernel.Thread(ctx)) {
-		return nil
-	}
-	return file.view()
 }
 
 // measureBriefly returns the exact size if that is quickly found, else the estimate. Programs then share the node, and

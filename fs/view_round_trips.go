@@ -26,11 +26,11 @@ func (n *viewNode) keepForOpen(size announced) {
 func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
 	const sameCall = 100 * time.Millisecond // a descriptor with O_PATH can be opened much later
 	if text := n.lookedUp.Swap(nil); text != nil && time.Since(text.at) < sameCall {
-		return n.opened(text.Open()), nil
+		return n.opened(request, text.Open()), nil
 	}
 	text := n.p.Select(n.format, n.only)
 	if !n.m.sizesTakeRoundTrips() {
-		return n.opened(text.Open()), nil
+		return n.opened(request, text.Open()), nil
 	}
 	size, err := awaitText(request, n, func(ctx context.Context) (announced, error) {
 		bytes, exact, err := text.Announce(ctx)
@@ -39,7 +39,7 @@ func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := n.opened(text.Open())
+	h := n.opened(request, text.Open())
 	h.opened = &openedText{n, text, size, kernel.Thread(request)}
 	n.m.lastOpened.Store(h.opened.thread, h.opened)
 	return h, nil

@@ -79,11 +79,11 @@ type told struct {
 }
 
 // sizeFor returns the size for a program, if the announced one is an estimate.
-func (n *viewNode) sizeFor(request context.Context, program caller.Program, estimate announced) (int64, error) {
+func (n *viewNode) sizeFor(request context.Context, program caller.Program, estimate announced) (size int64, exact bool, err error) {
 	thread := kernel.Thread(request)
 	text, ok := estimate.text.(source.MeasurableText)
 	if !ok || n.upperHalf(thread) == textfile.FromEnd {
-		return estimate.bytes, nil
+		return estimate.bytes, false, nil
 	}
 	r, tell := estimate.reader, n.tell
 	if r == nil || !n.isOpenIn(thread) { // lsof looks at the files of others
@@ -91,7 +91,7 @@ func (n *viewNode) sizeFor(request context.Context, program caller.Program, esti
 	}
 	use, err := n.useOf(request, program, r)
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	if use == caller.Unknown || use == caller.NeedsSize {
 		size, err := n.measure(request, program.Name, text, n.m.limitFor(use, r != nil))
@@ -99,7 +99,7 @@ func (n *viewNode) sizeFor(request context.Context, program caller.Program, esti
 			tell(func(t *told) { t.misled, t.measured = false, true })
 		}
 		if !errors.Is(err, errOverLimit) {
-			return size, err
+			return size, true, err
 		}
 	}
 	switch {
@@ -109,7 +109,7 @@ func (n *viewNode) sizeFor(request context.Context, program caller.Program, esti
 	case use == caller.Unknown:
 		tell(func(t *told) { t.misled = true })
 	}
-	return estimate.bytes, nil
+	return estimate.bytes, false, nil
 }
 
 // isOpenIn reports whether a thread has the view open. It returns true if klogfs can't see the thread's files.

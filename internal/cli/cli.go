@@ -17,6 +17,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/touch"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/dump"
@@ -63,6 +64,9 @@ Results go to standard output, and messages to standard error. Each command has 
 // Run runs a command line and returns the exit code.
 func Run(args []string, stdout, stderr io.Writer) int {
 	stderr = protect(stderr)
+	if len(args) == 2 && args[1] == touch.Argument {
+		return exitCode(serveTouches(stdout), "klogfs", stderr)
+	}
 	if _, err := timelimit.Min(); err != nil {
 		return exitCode(err, "klogfs", stderr)
 	}

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"os"
 	"os/user"
 	"slices"
 	"strconv"
@@ -120,4 +122,11 @@ func ownerIDs(c *cli.Context) (uid, gid uint32, _ error) {
 		return 0, 0, usage("--gid %q is neither a number nor a group in /etc/group: create it with groupadd", groupID)
 	}
 	return uint32(u), uint32(g), nil
+}
+
+// isClosedToItsUser reports whether the kernel will keep out the user who has run sudo, or the owner of the files.
+func isClosedToItsUser(opts fs.Options) bool {
+	own := strconv.Itoa(os.Getuid())
+	isSudo := cmp.Or(os.Getenv("SUDO_UID"), own) != own
+	return !opts.AllowOther && (isSudo || opts.UID != uint32(os.Getuid()))
 }

@@ -9,6 +9,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/keys"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/raw"
 	"klogfs/logstore/record"
 	"klogfs/logstore/textfile"
@@ -37,6 +38,11 @@ type Abilities struct {
 	// IsJustAnnounced reports whether a text's Announce has returned less than half a round trip ago, and no change was seen
 	// since. It is set together with ListedSize.
 	IsJustAnnounced func(text Text) bool
+	// KnownEnd returns the end of a partition's readable records, as far as the store has looked. It asks no cluster.
+	KnownEnd func(p Partition) KnownEnd
+	// PollEnds looks for new records in partitions that are sorted by topic. It doesn't wait for a cluster. It is set together with
+	// KnownEnd.
+	PollEnds func(parts []Partition)
 	// AfterTopicChange calls a function after partitions were deleted or a topic has gained or lost its keys, until stop is
 	// called. If this process makes the change, the function returns before the change does.
 	AfterTopicChange func(changed func()) (stop func())
@@ -44,6 +50,14 @@ type Abilities struct {
 	RoomForConfig func(size int) error
 	Raw           RawStore
 	Keeper        Keeper
+}
+
+// A KnownEnd changes when a log gets new records.
+type KnownEnd struct {
+	// Offset is −1 if the log can't be read.
+	Offset int64
+	// Truncation is the last one of the log.
+	Truncation *partition.Truncation
 }
 
 // mountable keeps the abilities out of the methods that package fs has released.

@@ -31,7 +31,7 @@ func (id ID) look() (isVisible, isAlone bool) {
 
 // Process returns the process of a thread, or the thread itself if klogfs can't see it.
 func (id ID) Process() ID {
-	if id == 0 || system.IsMainThread(int(id)) {
+	if id == 0 || system.IsThreadOf(int(id), int(id)) {
 		return id
 	}
 	return cmp.Or(id.relative("Tgid"), id)

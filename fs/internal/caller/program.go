@@ -32,6 +32,9 @@ type Program struct {
 	Reach int64
 }
 
+// IsCat reports whether the program is cat, which never uses mmap(2).
+func (p Program) IsCat() bool { return p.Name == "cat" }
+
 // uses has the known programs, with their usual arguments. They may be GNU's, busybox's or those of uutils. Only programs that
 // work with an estimated size are listed. The opposite list can't exist: most of those are called python3, node or java.
 var uses = map[string]Use{

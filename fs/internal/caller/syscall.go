@@ -15,6 +15,12 @@ func (id ID) ChecksAccess() bool {
 	return ok && system.IsAccessCall(number)
 }
 
+// Splices reports whether a thread is known to wait in splice(2) or sendfile(2).
+func (id ID) Splices() bool {
+	number, _, ok := id.systemCall()
+	return ok && system.IsSpliceCall(number)
+}
+
 // readSize returns how many bytes a thread has asked for in read(2) or pread(2), or false if that is unknown. The kernel
 // passes on at most 1 MiB at a time.
 func (id ID) readSize() (uint64, bool) {

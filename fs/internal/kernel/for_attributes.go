@@ -3,6 +3,7 @@ package kernel
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
@@ -12,11 +13,15 @@ func (f *FS) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrO
 	own := *in
 	r := newRequest(opGetattr, cancel, &in.InHeader)
 	r.Seeks = in.Fh() != 0
+	r.begun = time.Now()
 	return serveInto(f, r, out, func(r *Request, out *fuse.AttrOut) fuse.Status {
 		status := f.tree.GetAttr(r.Cancel, &own, out)
 		out.Ino = cmp.Or(r.Ino, out.Ino)
 		if status == fuse.OK && out.IsDir() {
 			f.Nodes.cache(r.node, r.use, out)
+		}
+		if status == fuse.OK && r.Growth != NoGrowth {
+			f.tell(r, r.node, &out.Attr)
 		}
 		return status
 	})
@@ -24,6 +29,9 @@ func (f *FS) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrO
 
 // SetAttr changes attributes, or truncates.
 func (f *FS) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
+	if f.isChild(&in.InHeader) {
+		return f.Nodes.setAttrForChild(in, out)
+	}
 	return f.serve(newRequest(opSetattr, cancel, &in.InHeader), func(r *Request) fuse.Status { return f.tree.SetAttr(r.Cancel, in, out) })
 }
 

@@ -2,19 +2,32 @@ package kernel
 
 import (
 	"strings"
+	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
 // Lookup counts the node that it finds.
 func (f *FS) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
+	if f.isChild(in) {
+		if status, ok := f.lookUpForChild(in, name, out); ok {
+			return status
+		}
+	}
 	own := *in
 	name = strings.Clone(name)
-	return serveInto(f, newRequest(opLookup, cancel, in), out, func(r *Request, out *fuse.EntryOut) fuse.Status {
+	r := newRequest(opLookup, cancel, in)
+	r.begun = time.Now()
+	return serveInto(f, r, out, func(r *Request, out *fuse.EntryOut) fuse.Status {
 		status := f.tree.Lookup(r.Cancel, &own, name, out)
-		if status == fuse.OK {
-			f.Nodes.add(r.use, name, out, 0)
-			r.undo = func() { f.Forget(out.NodeId, 1) }
+		if status != fuse.OK {
+			return status
+		}
+		f.Nodes.add(r.use, name, out, 0)
+		r.undo = func() { f.Forget(out.NodeId, 1) }
+		if r.Growth != NoGrowth && f.child != nil {
+			f.Nodes.addGrowing(place{r.node, name}, out)
+			f.tell(r, out.NodeId, &out.Attr)
 		}
 		return status
 	})

@@ -1,6 +1,8 @@
 package kernel
 
 import (
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -8,6 +10,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/internal/base/touch"
 )
 
 // FS passes the kernel's requests on to a tree of nodes.
@@ -22,6 +25,11 @@ type FS struct {
 	jobs  jobs
 	// retries has the threads that have got ESTALE since their last open.
 	retries caller.Events[caller.ID]
+
+	// child is nil if the mount makes no events. aliases has an alias for each name, which is a number up to lastAlias.
+	child     *touch.Child
+	aliases   sync.Map
+	lastAlias atomic.Uint64
 }
 
 type tree = fuse.RawFileSystem

@@ -22,6 +22,8 @@ type Nodes struct {
 	mu     sync.Mutex
 	kernel Notifier
 	nodes  map[uint64]*knownNode // by the ID in requests
+	// growing has the files that get events.
+	growing map[place]*growingFile
 	// cached has the directories whose attributes the kernel may have cached.
 	cached map[uint64]bool
 	// expiries counts the calls of Expire.
@@ -43,19 +45,22 @@ type knownNode struct {
 	// dir is the directory in which the node was found. It is nil for the root.
 	dir *gofs.Inode
 	// inode is only set for the root, and if the kernel caches the node's name.
-	inode   *gofs.Inode
-	ino     uint64
-	lookups uint64
+	inode *gofs.Inode
+	ino   uint64
+	// ownLookups are those of the lookups that go-fuse hasn't seen.
+	lookups, ownLookups uint64
 	// users counts the open files and the requests in progress.
 	users    int
 	lastUsed uint64 // by Nodes.clock
 	isStream bool
+	growing  *growingNode // nil for most nodes
 }
 
 func newNodes(root *gofs.Inode, forgetInTree func(id, lookups uint64)) *Nodes {
 	return &Nodes{
 		forgetInTree: forgetInTree,
 		nodes:        map[uint64]*knownNode{fuse.FUSE_ROOT_ID: {inode: root, lookups: 1, users: 1}},
+		growing:      map[place]*growingFile{},
 		cached:       map[uint64]bool{},
 	}
 }
@@ -187,7 +192,7 @@ func (k *Nodes) forget(id, lookups uint64) {
 	}
 }
 
-// subtract subtracts lookups from a node, and returns how many of them it had. If a node is dropped during a lookup that
+// subtract subtracts lookups from a node, and returns how many of them go-fuse has counted. If a node is dropped during a lookup that
 // finds it, the kernel has counted more.
 func (k *Nodes) subtract(id, lookups uint64) uint64 {
 	k.mu.Lock()
@@ -200,10 +205,20 @@ func (k *Nodes) subtract(id, lookups uint64) uint64 {
 	if lookups == n.lookups && n.users > 0 {
 		lookups--
 	}
+	own := min(lookups, n.ownLookups)
 	n.lookups -= lookups
+	n.ownLookups -= own
 	if n.lookups == 0 {
-		delete(k.nodes, id)
-		delete(k.cached, id)
+		k.remove(id)
 	}
-	return lookups
+	return lookups - own
+}
+
+// remove removes a node. The caller must hold mu.
+func (k *Nodes) remove(id uint64) {
+	if n := k.nodes[id].growing; n != nil {
+		k.removeGrowing(n)
+	}
+	delete(k.nodes, id)
+	delete(k.cached, id)
 }

@@ -67,12 +67,14 @@ func (k *Nodes) drop(id uint64) (lookups uint64) {
 	if n == nil || n.users > 0 {
 		return 0
 	}
+	if n.growing != nil && n.growing.file.watches > 0 { // it may have an inotify watch
+		return 0
+	}
 	if !hasEndlessNames(n.dir) && !isDeleted(n.dir) && !isDeleted(n.inode) {
 		return 0
 	}
-	delete(k.nodes, id)
-	delete(k.cached, id)
-	return n.lookups
+	k.remove(id)
+	return n.lookups - n.ownLookups
 }
 
 // An EndlessDir is a directory that can have ever new files.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
@@ -59,10 +60,14 @@ type Request struct {
 	IsRetry bool
 	// Ino is for a node that wants another inode number in its attributes. go-fuse always sets that of the lookup.
 	Ino uint64
+	// Growth is for the node of a file that gets events. It must set it with all attributes.
+	Growth Growth
 
-	op   *operation
-	node uint64
-	use  use
+	op *operation
+	// begun is set only for a lookup and a request for attributes.
+	begun time.Time
+	node  uint64
+	use   use
 	// undo frees what the request has got, if the kernel gets no answer. It may be nil.
 	undo func()
 }

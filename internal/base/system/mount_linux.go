@@ -67,6 +67,9 @@ func IsAccessCall(number int) bool {
 // IsReadCall reports whether a number is that of read(2) or pread(2).
 func IsReadCall(number int) bool { return number == unix.SYS_READ || number == unix.SYS_PREAD64 }
 
+// IsSpliceCall reports whether a number is that of splice(2) or sendfile(2).
+func IsSpliceCall(number int) bool { return number == unix.SYS_SPLICE || number == unix.SYS_SENDFILE }
+
 // IsOtherNode reports whether a link in a directory is known not to lead to a FUSE node with a generation. The kernel
 // answers without a request to the file system.
 func IsOtherNode(dir int, link string, generation uint32) bool {
@@ -78,5 +81,5 @@ func IsOtherNode(dir int, link string, generation uint32) bool {
 	return handle.Size() != size || binary.NativeEndian.Uint32(handle.Bytes()[generationAt:]) != generation
 }
 
-// IsMainThread reports whether a thread is known to have the ID of its process. It sends no signal.
-func IsMainThread(thread int) bool { return unix.Tgkill(thread, thread, 0) == nil }
+// IsThreadOf reports whether a thread is known to belong to a process. It sends no signal.
+func IsThreadOf(thread, process int) bool { return unix.Tgkill(process, thread, 0) == nil }

@@ -34,8 +34,11 @@ func IsAccessCall(int) bool { return false }
 // IsReadCall returns false, like IsAccessCall.
 func IsReadCall(int) bool { return false }
 
+// IsSpliceCall returns false, like IsAccessCall.
+func IsSpliceCall(int) bool { return false }
+
 // IsOtherNode returns false, because that is unknown.
 func IsOtherNode(int, string, uint32) bool { return false }
 
-// IsMainThread returns false, like IsOtherNode.
-func IsMainThread(int) bool { return false }
+// IsThreadOf returns false, like IsOtherNode.
+func IsThreadOf(int, int) bool { return false }

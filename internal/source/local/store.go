@@ -76,6 +76,7 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 		Source: s, Describe: s.describe, Metrics: s.collect,
 		TopicDefaults: func(context.Context, string) (config.Server, error) { return store.TopicDefaults(), nil },
 		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
+		KnownEnd: knownEnd, PollEnds: s.pollEnds,
 	}
 	if store.IsMirror() {
 		s.Can.Mirror = mirrorStatus(store, d)

@@ -169,6 +169,28 @@ func readableEnd(log *partition.Log, refresh bool) (end int64, err error) {
 	return end, log.LostAt(end)
 }
 
+// knownEnd implements source.Abilities.KnownEnd.
+func knownEnd(p source.Partition) source.KnownEnd {
+	log := p.(localPartition).Files()
+	truncation := log.LastTruncation()
+	end, err := log.ReadableEnd()
+	if cmp.Or(err, log.Offline()) != nil {
+		end = -1
+	}
+	return source.KnownEnd{Offset: end, Truncation: truncation}
+}
+
+// pollEnds implements source.Abilities.PollEnds.
+func (s *Store) pollEnds(parts []source.Partition) {
+	if s.Writable() {
+		return
+	}
+	for _, p := range parts {
+		_, _ = s.FindPartition(p.TopicPartition()) // it notices a deletion
+		_ = p.(localPartition).Files().Poll()      // the log is offline after an error
+	}
+}
+
 // dirLog implements source.Reader.
 type dirLog struct{ log *partition.Log }
 

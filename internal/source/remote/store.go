@@ -58,6 +58,8 @@ type Store struct {
 	searchedBytes atomic.Int64
 	// replaced has the time at which a topic without an ID was last found to have other records, by its name.
 	replaced sync.Map
+	// polled has the IDs of the leaders that pollEnds has just asked.
+	polled sync.Map
 	// isKafka is set once the only broker has turned out not to be klogfs serve.
 	isKafka atomic.Bool
 	// fetchesByID is Fetched.ByID of the last fetch.
@@ -110,7 +112,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	s.Can = source.Abilities{
 		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
 		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds, AfterTopicChange: s.catalog.afterDeletion.Add,
-		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced,
+		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced, KnownEnd: knownEnd, PollEnds: s.pollEnds,
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
 	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {

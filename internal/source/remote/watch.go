@@ -146,3 +146,32 @@ func (l *leaderLogs) noteEnds(ctx context.Context, starts, ends []cluster.End, t
 	}
 	_ = g.Wait() // the logs have the errors
 }
+
+// knownEnd implements source.Abilities.KnownEnd.
+func knownEnd(p source.Partition) source.KnownEnd {
+	state := p.(*Partition).state()
+	return source.KnownEnd{Offset: state.end, Truncation: state.truncation}
+}
+
+// pollEnds implements source.Abilities.PollEnds. It asks each leader by itself, so that one that is down delays no other.
+func (s *Store) pollEnds(parts []source.Partition) {
+	const interval = 200 * time.Millisecond
+	byLeader := map[int32][]*Partition{}
+	s.catalog.mu.Lock()
+	for _, p := range parts {
+		p := p.(*Partition)
+		byLeader[p.leader.ID] = append(byLeader[p.leader.ID], p)
+	}
+	s.catalog.mu.Unlock()
+	for leader, led := range byLeader {
+		if _, isAsked := s.polled.LoadOrStore(leader, nil); isAsked {
+			continue
+		}
+		go func() {
+			defer s.polled.Delete(leader)
+			next := time.After(interval)
+			s.ends(s.ctx, led)
+			<-next
+		}()
+	}
+}

@@ -25,8 +25,11 @@ type Status struct {
 	OnCorrupt string `json:"onCorrupt"`
 	// Partitioner is empty unless the user has chosen one.
 	Partitioner string `json:"partitioner,omitempty"`
-	Topics      int    `json:"topics"`
-	Partitions  int    `json:"partitions"`
+	// Inotify reports whether new records make inotify events. If they don't, InotifyError is the reason.
+	Inotify      bool   `json:"inotify"`
+	InotifyError string `json:"inotifyError,omitempty"`
+	Topics       int    `json:"topics"`
+	Partitions   int    `json:"partitions"`
 	Usage
 	// DiskFull lists the log directories whose disks have no room for records.
 	DiskFull []string `json:"diskFull,omitempty"`

@@ -1,0 +1,193 @@
+package fs
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"klogfs/fs/internal/kernel"
+	"klogfs/internal/base/touch"
+	"klogfs/internal/source"
+)
+
+// events makes inotify events for the views that are open. It polls the ends of their logs, so writers know nothing of it, and
+// one event stands for all records since the last.
+type events struct {
+	can *source.Abilities
+	log *slog.Logger
+	// child is nil if the mount can't make events.
+	child *touch.Child
+	// calls limits the threads of the child.
+	calls chan struct{}
+
+	mu    sync.Mutex
+	views map[kernel.GrowingFile]*watchedView
+	// isPolling is set while poll runs.
+	isPolling bool
+	isClosed  bool
+	// failure is the reason if there is no child, or if its last call has failed.
+	failure error
+}
+
+// watchedView is a view that is open, by any of its nodes.
+type watchedView struct {
+	path string
+	p    Partition
+	// to is the offset at which its selection ends.
+	to int64
+	// end is the end of the log at the first open, or at the last event.
+	end         source.KnownEnd
+	openFiles   int
+	isNotifying bool
+}
+
+const (
+	eventInterval = 100 * time.Millisecond
+	eventCalls    = 16
+)
+
+// watchView makes events for a view that a request opens, until the result is called.
+func (m *Mount) watchView(request context.Context, n *viewNode) (stop func()) {
+	if m.events.child == nil {
+		return func() {}
+	}
+	file, ok := m.kernel.Watch(kernel.Of(request))
+	if !ok {
+		return func() {}
+	}
+	m.events.add(file, &watchedView{path: n.name, p: n.p, to: n.only.To, end: m.can.KnownEnd(n.p)})
+	return func() {
+		m.events.remove(file)
+		file.Unwatch()
+	}
+}
+
+func (e *events) add(file kernel.GrowingFile, view *watchedView) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.views[file] == nil {
+		e.views[file] = view
+	}
+	e.views[file].openFiles++
+	if !e.isPolling {
+		e.isPolling = true
+		go e.poll()
+	}
+}
+
+func (e *events) remove(file kernel.GrowingFile) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.views[file].openFiles--
+	if e.views[file].openFiles == 0 {
+		delete(e.views, file)
+	}
+}
+
+// poll runs while views are open.
+func (e *events) poll() {
+	for {
+		time.Sleep(eventInterval)
+		views := e.viewsOrStop()
+		if len(views) == 0 {
+			return
+		}
+		e.can.PollEnds(growingPartitions(views))
+		for file, view := range views {
+			if view.canGrow() && view.advance(e.can.KnownEnd(view.p)) {
+				file.Grown()
+			}
+			if file.IsDue() && e.beginNotifying(view) {
+				go e.notify(file, view)
+			}
+		}
+	}
+}
+
+// viewsOrStop returns the open views. If there are none, poll must end.
+func (e *events) viewsOrStop() map[kernel.GrowingFile]*watchedView {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.isPolling = len(e.views) > 0 && !e.isClosed
+	if !e.isPolling {
+		return nil
+	}
+	return maps.Clone(e.views)
+}
+
+// growingPartitions returns the partitions whose views can grow, sorted by topic.
+func growingPartitions(views map[kernel.GrowingFile]*watchedView) []Partition {
+	byID := map[uint32]Partition{}
+	for _, view := range views {
+		if view.canGrow() && !view.p.Deleted() {
+			byID[view.p.ID()] = view.p
+		}
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b Partition) int {
+		return cmp.Compare(a.TopicPartition().Topic, b.TopicPartition().Topic)
+	})
+}
+
+func (v *watchedView) canGrow() bool { return v.end.Offset < v.to }
+
+// advance notes the end of the log, and reports whether it has changed.
+func (v *watchedView) advance(end source.KnownEnd) bool {
+	changed := end != v.end
+	v.end = end
+	return changed
+}
+
+// beginNotifying returns false if notify runs for the view.
+func (e *events) beginNotifying(view *watchedView) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	wasNotifying := view.isNotifying
+	view.isNotifying = true
+	return !wasNotifying
+}
+
+// notify makes the events of a view. After a failure, they are due again.
+func (e *events) notify(file kernel.GrowingFile, view *watchedView) {
+	const afterFailure = 3 * eventInterval
+	e.calls <- struct{}{}
+	err := file.Notify(view.path)
+	<-e.calls
+	e.report(err)
+	if err != nil {
+		time.Sleep(afterFailure)
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	view.isNotifying = false
+}
+
+// report notes the result of a call, and logs the first of several failures.
+func (e *events) report(err error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err != nil && e.failure == nil && !e.isClosed {
+		e.log.Warn("inotify event not made; trying again", slog.Any("cause", err))
+	}
+	e.failure = err
+}
+
+// whyNone returns nil if new records make events.
+func (e *events) whyNone() error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.failure
+}
+
+// close ends the events and the child.
+func (e *events) close() {
+	e.mu.Lock()
+	e.isClosed = true
+	e.mu.Unlock()
+	if e.child != nil {
+		e.child.Close()
+	}
+}

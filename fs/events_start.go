@@ -1,0 +1,73 @@
+package fs
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/fs/internal/kernel"
+	"klogfs/internal/base/system"
+	"klogfs/internal/base/touch"
+)
+
+// The child that makes events needs a mount that it can change. So root's read-only mount gets a writable superblock, and the
+// child works in a writable copy of the mount.
+
+// readOnlyMark is an option of such a superblock. It has no effect on FUSE. Without it, the mount would look like a read-only
+// bind mount of a writable store.
+const readOnlyMark = "lazytime"
+
+// checkEvents returns the reason if the mount won't be able to make events.
+func (m *Mount) checkEvents() error {
+	switch {
+	case !touch.IsAllowed() || m.can.KnownEnd == nil:
+		return errors.New("only the command klogfs mount makes events")
+	case !m.store.Writable() && !mountsItself():
+		return errors.New("a read-only mount needs root for events")
+	case m.opts.checksPermissions() && os.Geteuid() != 0 && uint32(os.Geteuid()) != m.opts.UID:
+		return errors.New("a mount whose files belong to another user needs root for events")
+	}
+	return nil
+}
+
+// mountServer mounts the file system. It returns why that can't make events as noEvents.
+func (m *Mount) mountServer() (noEvents, err error) {
+	noEvents = m.checkEvents()
+	if noEvents == nil && !m.store.Writable() {
+		if m.server, err = fuse.NewServer(m.kernel, m.point, withWritableSuperblock(m.mountOptions())); err == nil {
+			return nil, nil
+		}
+		noEvents = fmt.Errorf("mount with a writable superblock: %w", err)
+	}
+	m.server, err = fuse.NewServer(m.kernel, m.point, m.mountOptions())
+	return noEvents, err
+}
+
+// withWritableSuperblock changes the options of a read-only mount. The flag applies to both the mount and its superblock, and
+// the option rw only to the superblock. So the mount is read-only from the start, and also where it is propagated to.
+func withWritableSuperblock(o *fuse.MountOptions) *fuse.MountOptions {
+	o.DirectMountFlags = system.ReadOnlyMountFlags
+	o.DirectMountStrict = true // fusermount3 wouldn't get the flag
+	o.Options = slices.DeleteFunc(o.Options, func(option string) bool { return option == "ro" })
+	o.Options = append(o.Options, "rw", readOnlyMark)
+	return o
+}
+
+// startEvents prepares the events of a mount that serves no requests yet.
+func (m *Mount) startEvents(noEvents error) {
+	mount := touch.Mount{Point: touch.Path(m.point), Device: m.inProc.Device, IsReadOnly: !m.store.Writable()}
+	if noEvents == nil {
+		noEvents = mount.Check()
+	}
+	m.events = events{can: m.can, log: m.log, failure: noEvents}
+	if noEvents != nil {
+		return
+	}
+	m.events.child = touch.NewChild(mount)
+	m.events.calls = make(chan struct{}, eventCalls)
+	m.events.views = map[kernel.GrowingFile]*watchedView{}
+	m.kernel.SetChild(m.events.child)
+}

@@ -1,0 +1,152 @@
+package kernel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/touch"
+)
+
+// The kernel makes an inotify event if a process sets the modification time of a file. A child process does that once by the
+// file's name, for the directory and the newest node. It reaches each other node by an alias, which leaves the name as it is.
+// events_child.go answers its requests.
+
+// A GrowingFile is a file that gets events. Equal values stand for the same file.
+type GrowingFile struct {
+	fs   *FS
+	file *growingFile
+}
+
+// Watch returns the file that a request opens, or false if that gets no events. The caller must call Unwatch before the release.
+func (f *FS) Watch(opening *Request) (GrowingFile, bool) {
+	f.Nodes.mu.Lock()
+	defer f.Nodes.mu.Unlock()
+	n := f.Nodes.growingNode(opening.node)
+	if n == nil {
+		return GrowingFile{}, false
+	}
+	n.file.watches++
+	return GrowingFile{f, n.file}, true
+}
+
+// Unwatch ends a Watch.
+func (g GrowingFile) Unwatch() {
+	g.fs.Nodes.mu.Lock()
+	defer g.fs.Nodes.mu.Unlock()
+	g.file.watches--
+}
+
+// Grown notes that the directory and all nodes need an event.
+func (g GrowingFile) Grown() {
+	g.fs.Nodes.mu.Lock()
+	defer g.fs.Nodes.mu.Unlock()
+	g.file.isDue = true
+	for _, n := range g.file.nodes {
+		n.isDue = true
+	}
+}
+
+// IsDue reports whether Notify has anything to do.
+func (g GrowingFile) IsDue() bool {
+	g.fs.Nodes.mu.Lock()
+	defer g.fs.Nodes.mu.Unlock()
+	return g.file.isDue || slices.ContainsFunc(g.file.nodes, func(n *growingNode) bool { return n.isDue && g.fs.Nodes.isTouchable(n) })
+}
+
+// Notify makes the events that are due and possible now. path leads from the root to the file. Calls for one file must not overlap.
+func (g GrowingFile) Notify(path string) error {
+	var errs []error
+	if g.takeDue() {
+		errs = append(errs, g.call(touch.Call{Path: touch.Path(path), Touches: true}))
+	}
+	for _, n := range g.dueNodes() {
+		errs = append(errs, g.fs.withAlias(alias{n, true}, g.call))
+	}
+	err := errors.Join(errs...)
+	if err != nil { // it is unknown which events were made
+		g.Grown()
+	}
+	return err
+}
+
+// takeDue reports whether the directory needs an event, which the caller must then make.
+func (g GrowingFile) takeDue() bool {
+	g.fs.Nodes.mu.Lock()
+	defer g.fs.Nodes.mu.Unlock()
+	isDue := g.file.isDue && g.file.watches > 0
+	g.file.isDue = false
+	return isDue
+}
+
+func (g GrowingFile) dueNodes() []*growingNode {
+	g.fs.Nodes.mu.Lock()
+	defer g.fs.Nodes.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(g.file.nodes), func(n *growingNode) bool {
+		return !n.isDue || !g.fs.Nodes.isTouchable(n) || g.file.watches == 0
+	})
+}
+
+func (g GrowingFile) call(c touch.Call) error {
+	ended := make(chan struct{})
+	defer close(ended)
+	g.fs.Nodes.mu.Lock()
+	g.file.call = ended
+	g.fs.Nodes.mu.Unlock()
+	return g.fs.child.Do(context.Background(), c)
+}
+
+// An alias is a name by which the child can look up a node once.
+type alias struct {
+	node    *growingNode
+	touches bool
+}
+
+// withAlias makes a call by an alias.
+func (f *FS) withAlias(a alias, call func(touch.Call) error) error {
+	name := fmt.Sprint(f.lastAlias.Add(1))
+	f.aliases.Store(name, a)
+	defer f.aliases.Delete(name)
+	return call(touch.Call{Path: touch.Path(aliasesName + "/" + name), Touches: a.touches, Repeats: true})
+}
+
+// tell notes the attributes with which a request for a node is about to be answered.
+//
+// If the child gets attributes during that request, the kernel keeps the child's size, and only passes the new one on to the
+// program. lseek(2) would then miss the newest records, and mmap(2) would fail for them. So the child fetches the new size first.
+func (f *FS) tell(r *Request, id uint64, attr *fuse.Attr) {
+	const inKernel = 100 * time.Millisecond // how long an answer or a request may be on its way
+	f.Nodes.mu.Lock()
+	n := f.Nodes.growingNode(id)
+	if n == nil {
+		f.Nodes.mu.Unlock()
+		return
+	}
+	n.tell(r, attr)
+	isOutdated := n.touchedSize != n.attr.Size && r.begun.Sub(n.touched) < inKernel && f.Nodes.isTouchable(n)
+	touching := n.touching
+	f.Nodes.mu.Unlock()
+	if isOutdated {
+		f.updateSize(n, touching)
+	}
+}
+
+// updateSize has the child look up a node, after its last call has ended.
+func (f *FS) updateSize(n *growingNode, touching <-chan struct{}) {
+	ctx, cancel := context.WithTimeout(context.Background(), timelimit.Of(time.Second))
+	defer cancel()
+	if touching != nil {
+		select {
+		case <-touching:
+		case <-ctx.Done():
+			return
+		}
+	}
+	call := func(c touch.Call) error { return f.child.Do(ctx, c) }
+	_ = f.withAlias(alias{node: n}, call) // a child that is stuck or dead must not fail the program
+}

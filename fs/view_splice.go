@@ -1,0 +1,49 @@
+package fs
+
+import (
+	"context"
+
+	"klogfs/fs/internal/kernel"
+)
+
+// The cat of uutils reads with splice(2), and that of busybox with sendfile(2). If the first call fails, both go on with read(2).
+// klogfs makes it fail where it would go wrong:
+//
+//   - Newer kernels serve these calls from the page cache. They stop at the file's size, and never ask for the end.
+//   - Older ones, up to 6.12 at least, send ordinary reads. But one that waits keeps the pipe's reader from getting earlier text.
+
+// refusesPages reports whether a read at a position must fail, so that cat uses read(2). Other programs may be using mmap(2).
+//
+// A cat that begins in the middle of an exact view keeps its pages. It may have got some from the cache, and some versions
+// can't go on after that.
+func (h *viewHandle) refusesPages(r *kernel.Request, off int64) bool {
+	return r.FillsPages && (off == 0 || h.commits || !h.n.isExact.Load()) && r.Thread().Program().IsCat()
+}
+
+// findEndForCat does the read with which a cat would have found that a group's view is empty. That read lets it commit past
+// offsets without records. With the size 0, splice(2) sends no request at all.
+func (h *unreadHandle) findEndForCat(request context.Context) {
+	if h.wasRead.Load() || !kernel.Thread(request).Program().IsCat() {
+		return
+	}
+	_, buf, err := h.read(request, 0, 1)
+	if err == nil { // otherwise nothing is committed
+		release(buf)
+	}
+}
+
+// followSize is the size of a follow file. With 0, splice(2) would end at once, without a request that could be refused.
+const followSize = 4096
+
+// refusesSplice reports whether a read of a follow file must fail, so that the program uses read(2).
+func (h *followHandle) refusesSplice(r *kernel.Request) bool {
+	if r.FillsPages {
+		return true
+	}
+	if h.wasRead.Load() {
+		return false
+	}
+	splices := r.Thread().Splices()
+	h.wasRead.Store(!splices)
+	return splices
+}

@@ -1,0 +1,77 @@
+package touch
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"syscall"
+
+	"klogfs/internal/base/system"
+)
+
+// Serve is the child. It returns when its input ends, even if calls are in progress.
+func Serve(input io.Reader, output io.Writer) error {
+	decoder, encoder := json.NewDecoder(input), json.NewEncoder(output)
+	var root root
+	if err := decoder.Decode(&root.mount); err != nil {
+		return fmt.Errorf("%s is only for klogfs mount: %w", Argument, err)
+	}
+	var answering sync.Mutex
+	for {
+		var r request
+		err := decoder.Decode(&r)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		go func() { // a call can wait long for the lock of its file
+			a := answer{ID: r.ID}
+			if err := root.call(r.Call); err != nil {
+				a.Error = err.Error()
+			}
+			answering.Lock()
+			defer answering.Unlock()
+			_ = encoder.Encode(a) // it fails only if the parent has ended
+		}()
+	}
+}
+
+func (r *root) call(c Call) error {
+	dir, err := r.acquire()
+	if err != nil {
+		return err
+	}
+	defer r.release()
+	err = r.visit(dir, string(c.Path), c.Touches)
+	if c.Repeats {
+		_ = r.visit(dir, string(c.Path), false) // the mount refuses it
+	}
+	if err == nil || errors.Is(err, syscall.ENOENT) {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", c.Path, err)
+}
+
+// visit looks up a file, and may touch it.
+func (r *root) visit(dir int, path string, touches bool) error {
+	file, err := system.OpenPath(dir, path)
+	if err != nil {
+		return err
+	}
+	defer closePath(file)
+	if !system.IsOnDevice(file, r.mount.Device) {
+		return errors.New("another file system is mounted over it")
+	}
+	if !touches {
+		return nil
+	}
+	return system.TouchModTime(file)
+}
+
+func closePath(fd int) {
+	_ = syscall.Close(fd) // it only names a file
+}

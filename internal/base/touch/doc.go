@@ -1,0 +1,42 @@
+// Package touch sets the modification times of files in a FUSE mount, from a child process. The kernel makes inotify events only for
+// calls through a mount. Its daemon can't make these calls itself: a process that is killed while it waits for its own file
+// system never ends.
+//
+//	parent.go   starts the child, and sends it the calls
+//	child.go    makes the calls; root.go finds the mount
+package touch
+
+// A Mount identifies the mount in which the child works.
+type Mount struct {
+	Point Path
+	// Device is its minor number.
+	Device int
+	// IsReadOnly is set if the mount is read-only, but its superblock isn't.
+	IsReadOnly bool
+}
+
+// A Call is what the child does with one file.
+type Call struct {
+	// Path begins at the root of the mount.
+	Path Path
+	// Touches sets the modification time. Without it, the file is only looked up.
+	Touches bool
+	// Repeats looks up the path again at the end, and ignores the result. So the mount can remove the name from the kernel.
+	Repeats bool
+}
+
+// A Path is sent as bytes, because JSON's strings can have only UTF-8.
+type Path []byte
+
+// The parent sends the Mount and then requests, as JSON. The child answers each request, in any order.
+type (
+	request struct {
+		ID uint64
+		Call
+	}
+	answer struct {
+		ID uint64
+		// Error is "" after a success, and if the file doesn't exist.
+		Error string
+	}
+)
