@@ -16,9 +16,9 @@ import (
 // The child that makes events needs a mount that it can change. So root's read-only mount gets a writable superblock, and the
 // child works in a writable copy of the mount.
 
-// readOnlyMark is an option of such a superblock. It has no effect on FUSE. Without it, the mount would look like a read-only
-// bind mount of a writable store.
-const readOnlyMark = "lazytime"
+// readOnlyMark is an option that tells such a mount from a read-only bind mount of a writable store. It has no other effect:
+// the kernel's limit of pages keeps each read within optimalIO anyway.
+var readOnlyMark = fmt.Sprint("max_read=", 2*optimalIO)
 
 // checkEvents returns the reason if the mount won't be able to make events.
 func (m *Mount) checkEvents() error {

@@ -150,12 +150,14 @@ func TestMountOfAnyStore(t *testing.T) {
 	defer m.Wait()
 	defer m.Detach()
 	for command, want := range map[string]string{
-		"ls":                               "README\nerrors\ngroups\nmetrics\nstatus.json\nt-0\ntopics\n",
-		"ls t-0":                           "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.decoded.jsonl\nwrite.jsonl\nwrite.tsv\n",
-		"cat t-0/offset/1":                 "one",
-		"ls raw control":                   "",
-		"stat -f -c %l .":                  "255\n",
-		"grep -c offline..... status.json": "1\n",
+		"ls":                                  "README\nerrors\ngroups\nmetrics\nstatus.json\nt-0\ntopics\n",
+		"ls t-0":                              "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.decoded.jsonl\nwrite.jsonl\nwrite.tsv\n",
+		"cat t-0/offset/1":                    "one",
+		"ls raw control":                      "",
+		"grep -c inotify.:.false status.json": "1\n", // a Go program has no child
+		"grep -c 'use cat orders-0/follow' README":                  "1\n",
+		"stat -f -c %l .":                                           "255\n",
+		"grep -c offline..... status.json":                          "1\n",
 		"cat t-0/values && echo two >> t-0/write && cat t-0/values": "zero\none\nzero\none\ntwo\n",
 	} {
 		// Only another process may use the mount: this one would wait for itself. Setting

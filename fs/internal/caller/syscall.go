@@ -8,7 +8,7 @@ import (
 	"klogfs/internal/base/system"
 )
 
-// ChecksAccess reports whether a thread is known to wait in open(2) or access(2). The kernel may ask for a file's
+// ChecksAccess reports whether a thread is known to wait in a call like open(2) or access(2). The kernel may ask for a file's
 // attributes then, but only to check its mode.
 func (id ID) ChecksAccess() bool {
 	number, _, ok := id.systemCall()

@@ -58,7 +58,7 @@ func IsDirMarked(dir *os.File) bool {
 func IsAccessCall(number int) bool {
 	const open, access = 2, 21 // only amd64 still has these
 	switch number {
-	case unix.SYS_OPENAT, unix.SYS_OPENAT2, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2:
+	case unix.SYS_OPENAT, unix.SYS_OPENAT2, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_INOTIFY_ADD_WATCH:
 		return true
 	}
 	return runtime.GOARCH == "amd64" && (number == open || number == access)

@@ -13,6 +13,12 @@ for name in fstab service idle; do
 	echo $name > /mnt/$name/t-0/write
 done
 
+# The child that makes inotify events doesn't keep a mount busy.
+exec 3< /mnt/idle/t-0/values
+echo idle > /mnt/idle/t-0/write
+await pgrep -x klogfs-inotify
+exec 3<&-
+
 # An idle automount ends, and the next access mounts it again.
 await gone /mnt/idle
 has /mnt/idle/t-0/values idle

@@ -14,6 +14,13 @@ has /mnt/log/brief-0/values ab
 printf 'c\nd\n' | cmp - /mnt/log/brief-1/offset/0
 rmdir /mnt/log/topics/brief
 
+# So does the child that makes inotify events.
+exec 3< /mnt/log/orders-0/values
+echo 'from app' >> /mnt/log/orders-0/write
+await pgrep -x klogfs-inotify
+grep '"inotify": true' /mnt/log/status.json
+exec 3<&-
+
 # The service comes back after a crash. As after a panic, the exit code is 2.
 kill -ABRT $(pid /mnt/log)
 await logged 'Scheduled restart' -u klogfs@log
@@ -27,6 +34,7 @@ touch -a -d 2001-01-01 /srv/broker/orders-0/*0.log
 printf 'SOURCE=/srv/broker\nOPTIONS=--read-only\n' > /etc/klogfs/broker.conf
 systemctl start klogfs@broker
 has /mnt/broker/orders-0/values 'from app'
+grep '"inotify": true' /mnt/broker/status.json
 systemctl stop klogfs@broker
 gone /mnt/broker
 [ "$(stat -c %X /srv/broker/orders-0/*0.log)" = "$(date -d 2001-01-01 +%s)" ]

@@ -57,11 +57,9 @@ exec setpriv --reuid nobody --regid nogroup --clear-groups bash -c "$1" bash "$2
 // nobody is a user ID with a name, which fusermount needs.
 const nobody = 65534
 
-// TestNotRoot mounts as a user who isn't root. klogfs then uses fusermount, and the kernel can't
-// read segments directly. The content must be the same.
-func TestNotRoot(t *testing.T) {
-	fixture.Long(t)
-	require(t, "/dev/fuse", "root", "bash", "jq", "fusermount3", "unshare", "setpriv")
+// dirOfNobody returns a directory for asNobody, with a copy of klogfs.
+func dirOfNobody(t *testing.T) string {
+	t.Helper()
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir
 		t.Fatal(err)
@@ -70,6 +68,15 @@ func TestNotRoot(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustRun(t, dir, "cp $(command -v klogfs) klogfs && chmod 755 klogfs") // so that the other user can run it
+	return dir
+}
+
+// TestNotRoot mounts as a user who isn't root. klogfs then uses fusermount, and the kernel can't
+// read segments directly. The content must be the same.
+func TestNotRoot(t *testing.T) {
+	fixture.Long(t)
+	require(t, "/dev/fuse", "root", "bash", "jq", "fusermount3", "unshare", "setpriv")
+	dir := dirOfNobody(t)
 	const script = `set -e
 ./klogfs mount --daemon --log-file log -c log.segment.bytes=200000 store mnt
 trap './klogfs umount --force mnt 2> /dev/null || true' EXIT
