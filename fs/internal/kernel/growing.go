@@ -16,8 +16,9 @@ type Growth int
 const (
 	// NoGrowth is for a node that gets no events.
 	NoGrowth Growth = iota
-	// ExactSize means that the size is the length of the file, and InexactSize that it is too large or unknown.
+	// ExactSize is the length of the file.
 	ExactSize
+	// InexactSize is an estimate, or stands for an unknown size.
 	InexactSize
 )
 

@@ -155,7 +155,7 @@ func knownEnd(p source.Partition) source.KnownEnd {
 
 // pollEnds implements source.Abilities.PollEnds. It asks each leader by itself, so that one that is down delays no other.
 func (s *Store) pollEnds(parts []source.Partition) {
-	const interval = 200 * time.Millisecond
+	const interval = 150 * time.Millisecond
 	byLeader := map[int32][]*Partition{}
 	s.catalog.mu.Lock()
 	for _, p := range parts {

@@ -119,7 +119,8 @@ assert Path("mnt/groups/g/t-0/offset").read_text() == "0\n", "an event has commi
 
 create_large("large")
 check_view("large", "mnt/large-0/records.tsv")
-assert KIND == "store" or not status("mnt/large-0")["exactSizes"]["records.tsv"], "an event has measured"  # a store does so by itself
+if KIND != "store":  # a store measures by itself
+    assert not status("mnt/large-0")["exactSizes"]["records.tsv"], "an event has measured"
 
 check_quiet()
 check_coalesced()
