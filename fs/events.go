@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"klogfs/fs/internal/kernel"
@@ -40,9 +41,10 @@ type watchedView struct {
 	// to is the offset at which its selection ends.
 	to int64
 	// end is the end of the log at the first open, or at the last event.
-	end         source.KnownEnd
-	openFiles   int
-	isNotifying bool
+	end       source.KnownEnd
+	openFiles int
+	// isBusy is set during its events, and for good after that of its deletion.
+	isBusy atomic.Bool
 }
 
 const (
@@ -98,13 +100,22 @@ func (e *events) poll() {
 		}
 		e.can.PollEnds(growingPartitions(views))
 		for file, view := range views {
-			if view.canGrow() && view.advance(e.can.KnownEnd(view.p)) {
-				file.Grown()
-			}
-			if file.IsDue() && e.beginNotifying(view) {
-				go e.notify(file, view)
-			}
+			e.check(file, view)
 		}
+	}
+}
+
+// check starts the events that a view needs.
+func (e *events) check(file kernel.GrowingFile, view *watchedView) {
+	if view.p.Deleted() {
+		e.start(view, func() (isLast bool, err error) { return true, file.NotifyDeletion() })
+		return
+	}
+	if view.canGrow() && view.advance(e.can.KnownEnd(view.p)) {
+		file.Grown()
+	}
+	if file.IsDue() {
+		e.start(view, func() (isLast bool, err error) { return false, file.Notify(view.path) })
 	}
 }
 
@@ -141,28 +152,22 @@ func (v *watchedView) advance(end source.KnownEnd) bool {
 	return changed
 }
 
-// beginNotifying returns false if notify runs for the view.
-func (e *events) beginNotifying(view *watchedView) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	wasNotifying := view.isNotifying
-	view.isNotifying = true
-	return !wasNotifying
-}
-
-// notify makes the events of a view. After a failure, they are due again.
-func (e *events) notify(file kernel.GrowingFile, view *watchedView) {
+// start calls notify in the background, unless the view is busy. After a failure, the next check tries again.
+func (e *events) start(view *watchedView, notify func() (isLast bool, err error)) {
 	const afterFailure = 3 * eventInterval
-	e.calls <- struct{}{}
-	err := file.Notify(view.path)
-	<-e.calls
-	e.report(err)
-	if err != nil {
-		time.Sleep(afterFailure)
+	if view.isBusy.Swap(true) {
+		return
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	view.isNotifying = false
+	go func() {
+		e.calls <- struct{}{}
+		isLast, err := notify()
+		<-e.calls
+		e.report(err)
+		if err != nil {
+			time.Sleep(afterFailure)
+		}
+		view.isBusy.Store(isLast && err == nil)
+	}()
 }
 
 // report notes the result of a call, and logs the first of several failures.

@@ -63,10 +63,10 @@ func (g GrowingFile) IsDue() bool {
 func (g GrowingFile) Notify(path string) error {
 	var errs []error
 	if g.takeDue() {
-		errs = append(errs, g.call(touch.Call{Path: touch.Path(path), Touches: true}))
+		errs = append(errs, g.call(touch.Call{Action: touch.Touch, Path: touch.Path(path)}))
 	}
 	for _, n := range g.dueNodes() {
-		errs = append(errs, g.fs.withAlias(alias{n, true}, g.call))
+		errs = append(errs, g.fs.withAlias(alias{n, touch.Touch}, g.call))
 	}
 	err := errors.Join(errs...)
 	if err != nil { // it is unknown which events were made
@@ -101,10 +101,30 @@ func (g GrowingFile) call(c touch.Call) error {
 	return g.fs.child.Do(context.Background(), c)
 }
 
-// An alias is a name by which the child can look up a node once.
+// NotifyDeletion makes IN_DELETE for a file whose directory was deleted. Programs that follow the name then look for a new file.
+func (g GrowingFile) NotifyDeletion() error {
+	n := g.inDeletedDir()
+	if n == nil {
+		return nil
+	}
+	return g.fs.withAlias(alias{n, touch.Unlink}, g.call)
+}
+
+// inDeletedDir returns a node of the file, or nil if the directory wasn't deleted.
+func (g GrowingFile) inDeletedDir() *growingNode {
+	g.fs.Nodes.mu.Lock()
+	defer g.fs.Nodes.mu.Unlock()
+	dir := g.fs.Nodes.nodes[g.file.dir]
+	if dir == nil || !isDeleted(dir.inode) || g.file.watches == 0 {
+		return nil
+	}
+	return g.file.nodes[0]
+}
+
+// An alias is a name by which the child can look up a node once. For touch.Unlink, it leads to the node's directory.
 type alias struct {
-	node    *growingNode
-	touches bool
+	node   *growingNode
+	action touch.Action
 }
 
 // withAlias makes a call by an alias.
@@ -112,7 +132,11 @@ func (f *FS) withAlias(a alias, call func(touch.Call) error) error {
 	name := fmt.Sprint(f.lastAlias.Add(1))
 	f.aliases.Store(name, a)
 	defer f.aliases.Delete(name)
-	return call(touch.Call{Path: touch.Path(aliasesName + "/" + name), Touches: a.touches, Repeats: true})
+	path := aliasesName + "/" + name
+	if a.action == touch.Unlink {
+		path += "/" + a.node.file.name
+	}
+	return call(touch.Call{Action: a.action, Path: touch.Path(path), Repeats: true})
 }
 
 // tell notes the attributes with which a request for a node is about to be answered.
@@ -148,5 +172,5 @@ func (f *FS) updateSize(n *growingNode, touching <-chan struct{}) {
 		}
 	}
 	call := func(c touch.Call) error { return f.child.Do(ctx, c) }
-	_ = f.withAlias(alias{node: n}, call) // a child that is stuck or dead must not fail the program
+	_ = f.withAlias(alias{n, touch.LookUp}, call) // a child that is stuck or dead must not fail the program
 }

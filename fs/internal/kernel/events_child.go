@@ -32,7 +32,7 @@ func (f *FS) lookUpForChild(in *fuse.InHeader, name string, out *fuse.EntryOut) 
 	switch {
 	case in.NodeId == fuse.FUSE_ROOT_ID && name == aliasesName:
 		out.NodeId = aliasesID
-		out.Attr = fuse.Attr{Ino: aliasesID, Mode: syscall.S_IFDIR | 0o555, Nlink: 2}
+		out.Attr = childsAttr(aliasesID, syscall.S_IFDIR|0o500)
 		out.SetAttrTimeout(time.Hour)
 		return fuse.OK, true
 	case in.NodeId == aliasesID:
@@ -40,17 +40,34 @@ func (f *FS) lookUpForChild(in *fuse.InHeader, name string, out *fuse.EntryOut) 
 		if !ok { // the name would keep its node in the kernel, which caches ENOENT, too
 			return fuse.EINVAL, true
 		}
-		f.Nodes.enterAlias(a.(alias), out)
-		return fuse.OK, true
+		return f.Nodes.enterAlias(a.(alias), out), true
 	}
 	return fuse.OK, f.Nodes.enterNewest(place{in.NodeId, name}, out)
 }
 
 // enterAlias answers the lookup of an alias.
-func (k *Nodes) enterAlias(a alias, out *fuse.EntryOut) {
+func (k *Nodes) enterAlias(a alias, out *fuse.EntryOut) fuse.Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.enter(a, out)
+	if a.action != touch.Unlink {
+		k.enter(a, out)
+		return fuse.OK
+	}
+	id := a.node.file.dir
+	dir := k.nodes[id]
+	if dir == nil || dir.inode == nil {
+		return fuse.EINVAL
+	}
+	dir.countOwnLookup()
+	out.NodeId, out.Generation = id, dir.inode.StableAttr().Gen
+	out.Attr = childsAttr(dir.ino, syscall.S_IFDIR|0o700)
+	out.SetAttrTimeout(NameTimeout) // the kernel may check the mode, and the deleted node wouldn't answer
+	return fuse.OK
+}
+
+func (n *knownNode) countOwnLookup() {
+	n.lookups++
+	n.ownLookups++
 }
 
 // enterNewest answers a lookup with the node that has the name now. It returns false if no file grows there.
@@ -61,7 +78,7 @@ func (k *Nodes) enterNewest(at place, out *fuse.EntryOut) bool {
 	if file == nil {
 		return false
 	}
-	k.enter(alias{file.nodes[len(file.nodes)-1], true}, out)
+	k.enter(alias{file.nodes[len(file.nodes)-1], touch.Touch}, out)
 	return true
 }
 
@@ -70,20 +87,20 @@ func (k *Nodes) enter(a alias, out *fuse.EntryOut) {
 	n := a.node
 	if k.growingNode(n.id) != n || !k.isTouchable(n) {
 		out.NodeId = standInID
-		out.Attr = standInAttr()
+		out.Attr = childsAttr(standInID, syscall.S_IFREG)
 		return
 	}
-	k.nodes[n.id].lookups++
-	k.nodes[n.id].ownLookups++
+	k.nodes[n.id].countOwnLookup()
 	n.touchedSize = n.attr.Size
-	if a.touches {
+	if a.action == touch.Touch {
 		n.touched = time.Now()
 	}
 	out.NodeId, out.Generation, out.Attr = n.id, n.generation, n.attr
 }
 
-func standInAttr() fuse.Attr {
-	return fuse.Attr{Ino: standInID, Mode: syscall.S_IFREG, Nlink: 1, Owner: *fuse.CurrentOwner()}
+// childsAttr returns the attributes of a node that belongs to the child.
+func childsAttr(ino uint64, mode uint32) fuse.Attr {
+	return fuse.Attr{Ino: ino, Mode: mode, Nlink: 1, Owner: *fuse.CurrentOwner()}
 }
 
 // setAttrForChild accepts the child's call, and changes nothing.
@@ -92,7 +109,7 @@ func (k *Nodes) setAttrForChild(in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Stat
 	defer k.mu.Unlock()
 	n := k.growingNode(in.NodeId)
 	if n == nil && in.NodeId == standInID {
-		out.Attr = standInAttr()
+		out.Attr = childsAttr(standInID, syscall.S_IFREG)
 		return fuse.OK
 	}
 	if n == nil || !k.isTouchable(n) {

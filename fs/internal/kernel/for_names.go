@@ -89,6 +89,9 @@ func (f *FS) Rmdir(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.
 
 // Unlink removes a file.
 func (f *FS) Unlink(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
+	if f.isChild(in) { // it only wants the event
+		return fuse.OK
+	}
 	return f.serve(newRequest(opUnlink, cancel, in), func(r *Request) fuse.Status { return f.tree.Unlink(r.Cancel, in, name) })
 }
 

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"sync"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"klogfs/internal/base/system"
 )
@@ -46,9 +49,9 @@ func (r *root) call(c Call) error {
 		return err
 	}
 	defer r.release()
-	err = r.visit(dir, string(c.Path), c.Touches)
+	err = r.visit(dir, string(c.Path), c.Action)
 	if c.Repeats {
-		_ = r.visit(dir, string(c.Path), false) // the mount refuses it
+		_ = r.visit(dir, string(c.Path), LookUp) // the mount refuses it
 	}
 	if err == nil || errors.Is(err, syscall.ENOENT) {
 		return nil
@@ -56,9 +59,12 @@ func (r *root) call(c Call) error {
 	return fmt.Errorf("%s: %w", c.Path, err)
 }
 
-// visit looks up a file, and may touch it.
-func (r *root) visit(dir int, path string, touches bool) error {
-	file, err := system.OpenPath(dir, path)
+func (r *root) visit(root int, path string, action Action) error {
+	name := ""
+	if action == Unlink {
+		path, name = filepath.Split(path)
+	}
+	file, err := system.OpenPath(root, path)
 	if err != nil {
 		return err
 	}
@@ -66,10 +72,14 @@ func (r *root) visit(dir int, path string, touches bool) error {
 	if !system.IsOnDevice(file, r.mount.Device) {
 		return errors.New("another file system is mounted over it")
 	}
-	if !touches {
+	switch action {
+	case Touch:
+		return system.TouchModTime(file)
+	case Unlink:
+		return unix.Unlinkat(file, name, 0)
+	default:
 		return nil
 	}
-	return system.TouchModTime(file)
 }
 
 func closePath(fd int) {

@@ -15,12 +15,23 @@ type Mount struct {
 	IsReadOnly bool
 }
 
-// A Call is what the child does with one file.
+// An Action is what the child does with a file.
+type Action int
+
+const (
+	// LookUp only finds the file.
+	LookUp Action = iota
+	// Touch sets its modification time, which makes IN_MODIFY.
+	Touch
+	// Unlink makes IN_DELETE. The mount must accept it, and remove nothing.
+	Unlink
+)
+
+// A Call is an Action for one file.
 type Call struct {
+	Action Action
 	// Path begins at the root of the mount.
 	Path Path
-	// Touches sets the modification time. Without it, the file is only looked up.
-	Touches bool
 	// Repeats looks up the path again at the end, and ignores the result. So the mount can remove the name from the kernel.
 	Repeats bool
 }

@@ -52,3 +52,16 @@ for line in b"c\n", b"d\n":
     write("large", line)
     expect(small, want)
     expect(large, b"".join(b"\\N\t" + line for line in want.splitlines(True)))
+
+# tail -F goes on in a new topic with the same name.
+create("again")
+write("again", b"a\n")
+again = {name: output for name, output in follow("mnt/again-0/values", b"a\n").items() if " -F " in name}
+os.rmdir(f"{IN}/topics/again")
+for name, output in again.items():
+    until(lambda: b"tail: " in output.read(), lambda: name)  # it says that the file is gone
+create("again")
+for line in b"first\n", b"second\n":
+    write("again", line)
+    for name, output in again.items():
+        until(lambda: output.read().endswith(line), lambda: (name, output.text))
