@@ -20,18 +20,25 @@ import (
 type events struct {
 	can *source.Abilities
 	log *slog.Logger
-	// child is nil if the mount can't make events.
+	// child is nil in a Go program's mount.
 	child *touch.Child
 	// calls limits the threads of the child.
 	calls chan struct{}
 
-	mu    sync.Mutex
-	views map[kernel.GrowingFile]*watchedView
+	mu sync.Mutex
+	// views is nil if the mount can't make events.
+	views map[viewKey]*watchedView
 	// isPolling is set while poll runs.
 	isPolling bool
 	isClosed  bool
-	// failure is the reason if there is no child, or if its last call has failed.
+	// failure is the reason for that, or the error of the last call.
 	failure error
+}
+
+// viewKey identifies a view. A group's directory keeps its node when the topic is created again.
+type viewKey struct {
+	file      kernel.GrowingFile
+	partition uint32
 }
 
 // watchedView is a view that is open, by any of its nodes.
@@ -54,39 +61,40 @@ const (
 
 // watchView makes events for a view that a request opens, until the result is called.
 func (m *Mount) watchView(request context.Context, n *viewNode) (stop func()) {
-	if m.events.child == nil {
+	if m.events.views == nil {
 		return func() {}
 	}
 	file, ok := m.kernel.Watch(kernel.Of(request))
 	if !ok {
 		return func() {}
 	}
-	m.events.add(file, &watchedView{path: n.name, p: n.p, to: n.only.To, end: m.can.KnownEnd(n.p)})
+	key := viewKey{file, n.p.ID()}
+	m.events.add(key, &watchedView{path: n.name, p: n.p, to: n.only.To, end: m.can.KnownEnd(n.p)})
 	return func() {
-		m.events.remove(file)
+		m.events.remove(key)
 		file.Unwatch()
 	}
 }
 
-func (e *events) add(file kernel.GrowingFile, view *watchedView) {
+func (e *events) add(key viewKey, view *watchedView) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.views[file] == nil {
-		e.views[file] = view
+	if e.views[key] == nil {
+		e.views[key] = view
 	}
-	e.views[file].openFiles++
+	e.views[key].openFiles++
 	if !e.isPolling {
 		e.isPolling = true
 		go e.poll()
 	}
 }
 
-func (e *events) remove(file kernel.GrowingFile) {
+func (e *events) remove(key viewKey) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.views[file].openFiles--
-	if e.views[file].openFiles == 0 {
-		delete(e.views, file)
+	e.views[key].openFiles--
+	if e.views[key].openFiles == 0 {
+		delete(e.views, key)
 	}
 }
 
@@ -99,8 +107,8 @@ func (e *events) poll() {
 			return
 		}
 		e.can.PollEnds(growingPartitions(views))
-		for file, view := range views {
-			e.check(file, view)
+		for key, view := range views {
+			e.check(key.file, view)
 		}
 	}
 }
@@ -120,7 +128,7 @@ func (e *events) check(file kernel.GrowingFile, view *watchedView) {
 }
 
 // viewsOrStop returns the open views. If there are none, poll must end.
-func (e *events) viewsOrStop() map[kernel.GrowingFile]*watchedView {
+func (e *events) viewsOrStop() map[viewKey]*watchedView {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.isPolling = len(e.views) > 0 && !e.isClosed
@@ -131,7 +139,7 @@ func (e *events) viewsOrStop() map[kernel.GrowingFile]*watchedView {
 }
 
 // growingPartitions returns the partitions whose views can grow, sorted by topic.
-func growingPartitions(views map[kernel.GrowingFile]*watchedView) []Partition {
+func growingPartitions(views map[viewKey]*watchedView) []Partition {
 	byID := map[uint32]Partition{}
 	for _, view := range views {
 		if view.canGrow() && !view.p.Deleted() {

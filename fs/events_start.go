@@ -8,7 +8,6 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/touch"
 )
@@ -56,18 +55,20 @@ func withWritableSuperblock(o *fuse.MountOptions) *fuse.MountOptions {
 	return o
 }
 
-// startEvents prepares the events of a mount that serves no requests yet.
+// startEvents prepares the events of a mount that serves no requests yet. Even without events, the kernel may need the child.
 func (m *Mount) startEvents(noEvents error) {
-	mount := touch.Mount{Point: touch.Path(m.point), Device: m.inProc.Device, IsReadOnly: !m.store.Writable()}
+	mount := touch.Mount{Point: touch.Path(m.point), Device: m.inProc.Device, NeedsCopy: !m.store.Writable()}
 	if noEvents == nil {
 		noEvents = mount.Check()
 	}
-	m.events = events{can: m.can, log: m.log, failure: noEvents}
-	if noEvents != nil {
-		return
+	m.events = events{can: m.can, log: m.log, failure: noEvents, calls: make(chan struct{}, eventCalls)}
+	if noEvents == nil {
+		m.events.views = map[viewKey]*watchedView{}
+	} else {
+		mount.NeedsCopy = false // the child changes nothing then
 	}
-	m.events.child = touch.NewChild(mount)
-	m.events.calls = make(chan struct{}, eventCalls)
-	m.events.views = map[kernel.GrowingFile]*watchedView{}
-	m.kernel.SetChild(m.events.child)
+	if touch.IsAllowed() {
+		m.events.child = touch.NewChild(mount)
+		m.kernel.SetChild(m.events.child)
+	}
 }

@@ -33,6 +33,8 @@ type viewNode struct {
 	shownIno atomic.Uint64
 	// lacksSize is set while the kernel has unknownSize, and isExact while it has the length of the text.
 	lacksSize, isExact atomic.Bool
+	// hasPages is set if the kernel has got pages since the last open, which has dropped the earlier ones.
+	hasPages atomic.Bool
 	// lookedUp is the text whose size a network was asked for last. The file that is opened next goes on with it.
 	lookedUp atomic.Pointer[lookedUpText]
 
@@ -108,6 +110,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 func (n *viewNode) opened(request context.Context, r TextReader) *viewHandle {
 	h := &viewHandle{r: r, n: n, opener: kernel.Thread(request), stopEvents: n.m.watchView(request, n)}
 	n.m.openViews.add(h)
+	n.hasPages.Store(false)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.open = append(n.open, h)

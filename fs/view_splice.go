@@ -9,15 +9,23 @@ import (
 // The cat of uutils reads with splice(2), and that of busybox with sendfile(2). If the first call fails, both go on with read(2).
 // klogfs makes it fail where it would go wrong:
 //
-//   - Newer kernels serve these calls from the page cache. They stop at the file's size, and never ask for the end.
-//   - Older ones, up to 6.12 at least, send ordinary reads. But one that waits keeps the pipe's reader from getting earlier text.
+//   - Some kernels, such as 6.18, serve these calls from the page cache. They stop at the file's size, and never ask for the end.
+//   - Others, such as 6.1 and 6.12, send ordinary reads. But one that waits keeps the pipe's reader from getting earlier text.
 
 // refusesPages reports whether a read at a position must fail, so that cat uses read(2). Other programs may be using mmap(2).
 //
-// A cat that begins in the middle of an exact view keeps its pages. It may have got some from the cache, and some versions
-// can't go on after that.
+// Some versions of cat can't go on after they have got pages from the cache. So after the start of the text, cat is refused only
+// if it would go wrong, and the cache has nothing.
 func (h *viewHandle) refusesPages(r *kernel.Request, off int64) bool {
-	return r.FillsPages && (off == 0 || h.commits || !h.n.isExact.Load()) && r.Thread().Program().IsCat()
+	if !r.FillsPages {
+		return false
+	}
+	needsEnd := h.commits || !h.n.isExact.Load()
+	if (off == 0 || needsEnd && !h.n.hasPages.Load()) && r.Thread().Program().IsCat() {
+		return true
+	}
+	h.n.hasPages.Store(true)
+	return false
 }
 
 // findEndForCat does the read with which a cat would have found that a group's view is empty. That read lets it commit past

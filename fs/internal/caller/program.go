@@ -62,6 +62,9 @@ func (id ID) Program() Program {
 // parse returns the program for a command line.
 func parse(args []string) Program {
 	name := strings.TrimPrefix(path.Base(args[0]), "-") // of a login shell
+	for _, prefix := range []string{"uu-", "uu_"} {     // uutils, where it is installed beside GNU's commands
+		name = strings.TrimPrefix(name, prefix)
+	}
 	if (name == "busybox" || name == "coreutils") && len(args) > 1 {
 		if _, applet, ok := strings.Cut(args[1], "--coreutils-prog-shebang="); ok && len(args) > 2 {
 			return parse(append([]string{applet}, args[3:]...)) // after the path of the script

@@ -27,6 +27,7 @@ func TestParse(t *testing.T) {
 		"head --li -5":             {"head", NeedsSize, 0},
 		"head --bytes=-1K":         {"head", NeedsSize, 0},
 		"tail -f -n 100000 values": {"tail", Tails, 0},
+		"uu-tail -f":               {"tail", Tails, 0},
 		"tail -20f":                {"tail", Tails, 0},
 		"tail -c 5 -n 7":           {"tail", Tails, 0},
 		"tail -n +5":               {"tail", Streams, 0},

@@ -5,7 +5,8 @@
 // and passes it to FS.serve (fs.go), which takes the same steps for all. The other files each keep some state:
 //
 //	nodes.go     the nodes that the kernel knows, with nodes_expiry.go and nodes_eviction.go
-//	events.go    inotify events, with events_child.go; growing.go has the nodes that get them
+//	growing.go   files that grow; events.go makes their inotify events, and growing_size.go keeps their sizes right
+//	child.go     the requests of the child process, which both need
 //	locks.go     flock(2) and fcntl(2)
 //	release.go   waiting for the RELEASE of a file that was just closed
 //	jobs.go      requests that wait for a bucket

@@ -3,19 +3,15 @@ package kernel
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/hanwen/go-fuse/v2/fuse"
-
-	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/touch"
 )
 
 // The kernel makes an inotify event if a process sets the modification time of a file. A child process does that once by the
 // file's name, for the directory and the newest node. It reaches each other node by an alias, which leaves the name as it is.
-// events_child.go answers its requests.
+// child.go answers its requests.
 
 // A GrowingFile is a file that gets events. Equal values stand for the same file.
 type GrowingFile struct {
@@ -93,12 +89,14 @@ func (g GrowingFile) dueNodes() []*growingNode {
 }
 
 func (g GrowingFile) call(c touch.Call) error {
-	ended := make(chan struct{})
-	defer close(ended)
+	call := &eventCall{done: make(chan struct{})}
 	g.fs.Nodes.mu.Lock()
-	g.file.call = ended
+	g.file.call = call
 	g.fs.Nodes.mu.Unlock()
-	return g.fs.child.Do(context.Background(), c)
+	err := g.fs.child.Do(context.Background(), c)
+	call.ended = time.Now()
+	close(call.done)
+	return err
 }
 
 // NotifyDeletion makes IN_DELETE for a file whose directory was deleted. Programs that follow the name then look for a new file.
@@ -119,58 +117,4 @@ func (g GrowingFile) inDeletedDir() *growingNode {
 		return nil
 	}
 	return g.file.nodes[0]
-}
-
-// An alias is a name by which the child can look up a node once. For touch.Unlink, it leads to the node's directory.
-type alias struct {
-	node   *growingNode
-	action touch.Action
-}
-
-// withAlias makes a call by an alias.
-func (f *FS) withAlias(a alias, call func(touch.Call) error) error {
-	name := fmt.Sprint(f.lastAlias.Add(1))
-	f.aliases.Store(name, a)
-	defer f.aliases.Delete(name)
-	path := aliasesName + "/" + name
-	if a.action == touch.Unlink {
-		path += "/" + a.node.file.name
-	}
-	return call(touch.Call{Action: a.action, Path: touch.Path(path), Repeats: true})
-}
-
-// tell notes the attributes with which a request for a node is about to be answered.
-//
-// If the child gets attributes during that request, the kernel keeps the child's size, and only passes the new one on to the
-// program. lseek(2) would then miss the newest records, and mmap(2) would fail for them. So the child fetches the new size first.
-func (f *FS) tell(r *Request, id uint64, attr *fuse.Attr) {
-	const inKernel = 100 * time.Millisecond // how long an answer or a request may be on its way
-	f.Nodes.mu.Lock()
-	n := f.Nodes.growingNode(id)
-	if n == nil {
-		f.Nodes.mu.Unlock()
-		return
-	}
-	n.tell(r, attr)
-	isOutdated := n.touchedSize != n.attr.Size && r.begun.Sub(n.touched) < inKernel && f.Nodes.isTouchable(n)
-	touching := n.touching
-	f.Nodes.mu.Unlock()
-	if isOutdated {
-		f.updateSize(n, touching)
-	}
-}
-
-// updateSize has the child look up a node, after its last call has ended.
-func (f *FS) updateSize(n *growingNode, touching <-chan struct{}) {
-	ctx, cancel := context.WithTimeout(context.Background(), timelimit.Of(time.Second))
-	defer cancel()
-	if touching != nil {
-		select {
-		case <-touching:
-		case <-ctx.Done():
-			return
-		}
-	}
-	call := func(c touch.Call) error { return f.child.Do(ctx, c) }
-	_ = f.withAlias(alias{n, touch.LookUp}, call) // a child that is stuck or dead must not fail the program
 }

@@ -10,6 +10,9 @@ import (
 
 // GetAttr applies the inode number that the node has chosen, and notes that the kernel caches a directory's attributes.
 func (f *FS) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
+	if in.NodeId != fuse.FUSE_ROOT_ID && f.isChild(&in.InHeader) {
+		return f.Nodes.attrForChild(in.NodeId, false, out)
+	}
 	own := *in
 	r := newRequest(opGetattr, cancel, &in.InHeader)
 	r.Seeks = in.Fh() != 0
@@ -21,7 +24,7 @@ func (f *FS) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrO
 			f.Nodes.cache(r.node, r.use, out)
 		}
 		if status == fuse.OK && r.Growth != NoGrowth {
-			f.tell(r, r.node, &out.Attr)
+			f.prepareForSize(r, r.node, &out.Attr)
 		}
 		return status
 	})
@@ -30,7 +33,7 @@ func (f *FS) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrO
 // SetAttr changes attributes, or truncates.
 func (f *FS) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
 	if f.isChild(&in.InHeader) {
-		return f.Nodes.setAttrForChild(in, out)
+		return f.Nodes.attrForChild(in.NodeId, true, out)
 	}
 	return f.serve(newRequest(opSetattr, cancel, &in.InHeader), func(r *Request) fuse.Status { return f.tree.SetAttr(r.Cancel, in, out) })
 }

@@ -9,6 +9,10 @@ import (
 
 // Open keeps the node while it is open.
 func (f *FS) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+	if f.isChild(&in.InHeader) {
+		out.Fh, out.OpenFlags = childsFile, fuse.FOPEN_DIRECT_IO
+		return fuse.OK
+	}
 	own := *in
 	return serveInto(f, newRequest(opOpen, cancel, &in.InHeader), out, func(r *Request, out *fuse.OpenOut) fuse.Status {
 		status := f.tree.Open(r.Cancel, &own, out)
@@ -39,6 +43,9 @@ func (f *FS) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.Rea
 	r := newRequest(opRead, cancel, &in.InHeader)
 	r.NoWait = in.Flags&syscall.O_NONBLOCK != 0
 	r.FillsPages = in.ReadFlags&fuse.READ_LOCKOWNER == 0 // the kernel names the owner only for read(2)
+	if r.FillsPages && f.child != nil {
+		f.Nodes.countPageRead(r.node)
+	}
 	var room *[]byte
 	if f.opts.IsBucket {
 		room = newRoom(len(buf))
@@ -151,6 +158,9 @@ func (f *FS) requestedLock(in *fuse.LkIn) lock {
 
 // Flush gives up the locks of the closing process, after its record is stored.
 func (f *FS) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
+	if in.Fh == childsFile {
+		return fuse.OK
+	}
 	status := f.serve(newRequest(opFlush, cancel, &in.InHeader), func(r *Request) fuse.Status { return f.tree.Flush(r.Cancel, in) })
 	f.locks.close(f.Nodes.inodeNumber(in.NodeId), in.Fh, in.LockOwner)
 	return status
@@ -158,6 +168,9 @@ func (f *FS) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 
 // Release ends what Open or Create began, once the node has no job. It gives up the file's locks after its record is stored.
 func (f *FS) Release(cancel <-chan struct{}, in *fuse.ReleaseIn) {
+	if in.Fh == childsFile {
+		return
+	}
 	own := *in
 	if f.opts.IsBucket { // by then, the channel may be that of another request
 		cancel = nil

@@ -10,9 +10,7 @@ import (
 // Lookup counts the node that it finds.
 func (f *FS) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	if f.isChild(in) {
-		if status, ok := f.lookUpForChild(in, name, out); ok {
-			return status
-		}
+		return f.lookUpForChild(in, name, out)
 	}
 	own := *in
 	name = strings.Clone(name)
@@ -25,12 +23,21 @@ func (f *FS) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out 
 		}
 		f.Nodes.add(r.use, name, out, 0)
 		r.undo = func() { f.Forget(out.NodeId, 1) }
-		if r.Growth != NoGrowth && f.child != nil {
-			f.Nodes.addGrowing(place{r.node, name}, out)
-			f.tell(r, out.NodeId, &out.Attr)
-		}
+		f.noteForChild(r, name, out)
 		return status
 	})
+}
+
+// noteForChild notes a new entry if the child may need it.
+func (f *FS) noteForChild(r *Request, name string, out *fuse.EntryOut) {
+	switch {
+	case f.child == nil:
+	case out.IsDir():
+		f.Nodes.addDir(r.node, name, out)
+	case r.Growth != NoGrowth:
+		f.Nodes.addGrowing(r.node, name, out)
+		f.prepareForSize(r, out.NodeId, &out.Attr)
+	}
 }
 
 // Forget passes on the lookups that the kernel forgets, once the node has no job.
@@ -44,6 +51,7 @@ func (f *FS) Mkdir(cancel <-chan struct{}, in *fuse.MkdirIn, name string, out *f
 		status := f.tree.Mkdir(r.Cancel, in, name, out)
 		if status == fuse.OK {
 			f.Nodes.add(r.use, name, out, 0)
+			f.noteForChild(r, strings.Clone(name), out)
 		}
 		return status
 	})

@@ -26,7 +26,7 @@ type FS struct {
 	// retries has the threads that have got ESTALE since their last open.
 	retries caller.Events[caller.ID]
 
-	// child is nil if the mount makes no events. aliases has an alias for each name, which is a number up to lastAlias.
+	// child may be nil. aliases has an alias for each name, which is a number up to lastAlias.
 	child     *touch.Child
 	aliases   sync.Map
 	lastAlias atomic.Uint64

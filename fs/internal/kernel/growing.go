@@ -8,7 +8,7 @@ import (
 )
 
 // A file that grows can have several nodes at a time. An inotify watch is on the node that the lookup of its path has got, which
-// may never be opened. So Nodes keeps all nodes of such a file, each with the attributes that the kernel has for it.
+// may never be opened. So Nodes keeps all nodes of such a file, and the directories that lead to it. Nodes.mu guards all that.
 
 // Growth is what a node says about the size in its attributes.
 type Growth int
@@ -22,70 +22,104 @@ const (
 	InexactSize
 )
 
-// place is a name in a directory.
+// place is a name in a directory. It doesn't use the directory's ID, which changes if the kernel forgets the directory.
 type place struct {
-	dir  uint64
-	name string
+	ino, generation uint64
+	name            string
 }
 
-// growingFile is a file that grows. Nodes.mu guards it.
+// knownDir is a directory with the answer to its last lookup.
+type knownDir struct {
+	place
+	generation uint64
+	attr       fuse.Attr
+}
+
+// growingFile is a file that grows.
 type growingFile struct {
 	place
+	// dir is the ID of its directory at the last lookup.
+	dir uint64
 	// nodes are in the order of their last lookups.
 	nodes []*growingNode
 	// watches counts the calls of FS.Watch that haven't ended.
 	watches int
 	// isDue is set while the directory lacks an event.
 	isDue bool
-	// call is closed when the child's last call for an event has ended.
-	call chan struct{}
+	// call is the child's last call for an event, or nil.
+	call *eventCall
 }
 
-// growingNode is a node of a growingFile. Nodes.mu guards it.
+// growingNode is a node of a growingFile.
 type growingNode struct {
 	file           *growingFile
 	id, generation uint64
 	created        time.Time
 	// isDue is set while the node lacks an event.
 	isDue bool
-
-	// attr is what a program was told last, at the time told.
-	attr   fuse.Attr
-	growth Growth
-	told   time.Time
-
-	// touchedSize is the size that the child has got last, and touched when it has got one for an event.
-	touchedSize uint64
-	touched     time.Time
-	// touching is the call of the file in which the child has last set attributes, or nil.
-	touching chan struct{}
+	sizeInKernel
 }
 
-// addGrowing notes that a lookup has found a node of a growing file. It must follow add.
-func (k *Nodes) addGrowing(at place, out *fuse.EntryOut) {
+// placeIn returns the place of a name in a directory. The caller must hold mu.
+func (k *Nodes) placeIn(dir uint64, name string) place {
+	if n := k.nodes[dir]; n != nil && n.asDir != nil {
+		return place{n.ino, n.asDir.generation, name}
+	}
+	return place{ino: dir, name: name} // the root
+}
+
+// addDir notes that a lookup has found a directory. It must follow add.
+func (k *Nodes) addDir(parent uint64, name string, out *fuse.EntryOut) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	known := k.nodes[out.NodeId]
 	if known == nil { // it was dropped already
 		return
 	}
+	k.removeDir(out.NodeId)
+	known.asDir = &knownDir{k.placeIn(parent, name), out.Generation, out.Attr}
+	k.dirs[known.asDir.place] = out.NodeId
+}
+
+// removeDir forgets the place of a node, if it is a directory. The caller must hold mu.
+func (k *Nodes) removeDir(id uint64) {
+	if dir := k.nodes[id].asDir; dir != nil && k.dirs[dir.place] == id {
+		delete(k.dirs, dir.place)
+	}
+}
+
+// addGrowing is like addDir, for a node of a growing file.
+func (k *Nodes) addGrowing(parent uint64, name string, out *fuse.EntryOut) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	known := k.nodes[out.NodeId]
+	if known == nil {
+		return
+	}
 	if known.growing == nil {
+		at := k.placeIn(parent, name)
 		if k.growing[at] == nil {
 			k.growing[at] = &growingFile{place: at}
 		}
-		known.growing = &growingNode{file: k.growing[at], id: out.NodeId, generation: out.Generation, created: time.Now(), attr: out.Attr}
+		known.growing = &growingNode{file: k.growing[at], id: out.NodeId, generation: out.Generation, created: time.Now()}
+		known.growing.attr = out.Attr
 	}
 	n := known.growing
 	n.leaveFile()
 	n.file.nodes = append(n.file.nodes, n)
+	n.file.dir = parent
 }
 
 func (n *growingNode) leaveFile() {
 	n.file.nodes = slices.DeleteFunc(n.file.nodes, func(other *growingNode) bool { return other == n })
 }
 
-// removeGrowing forgets a node, and its file with the last one. The caller must hold mu.
-func (k *Nodes) removeGrowing(n *growingNode) {
+// removeGrowing forgets a node if it grows, and its file with the last one. The caller must hold mu.
+func (k *Nodes) removeGrowing(id uint64) {
+	n := k.growingNode(id)
+	if n == nil {
+		return
+	}
 	n.leaveFile()
 	if len(n.file.nodes) == 0 {
 		delete(k.growing, n.file.place)
@@ -100,18 +134,10 @@ func (k *Nodes) growingNode(id uint64) *growingNode {
 	return nil
 }
 
-// tell notes the attributes in the answer to a request.
-func (n *growingNode) tell(r *Request, attr *fuse.Attr) {
-	if n.told.After(r.begun) && n.attr.Size > attr.Size { // another request has overtaken this one
-		return
-	}
-	n.attr, n.growth, n.told = *attr, r.Growth, time.Now()
-}
-
 // isTouchable reports whether the child may use a node now. The caller must hold mu.
 //
 // If the size is inexact, the kernel takes a short read of pages for the end of the file, unless it has got attributes meanwhile.
-// So the child must avoid such a node while it is open, or about to be. No watch is on it then, because no other lookup finds it.
+// So the child must avoid such a node while it is open, or about to be. Watches are on other nodes: a lookup gets a new one.
 func (k *Nodes) isTouchable(n *growingNode) bool {
 	const lookupToOpen = 100 * time.Millisecond
 	return n.growth == ExactSize || k.nodes[n.id].users == 0 && time.Since(n.created) > lookupToOpen

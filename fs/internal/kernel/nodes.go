@@ -22,8 +22,9 @@ type Nodes struct {
 	mu     sync.Mutex
 	kernel Notifier
 	nodes  map[uint64]*knownNode // by the ID in requests
-	// growing has the files that get events.
+	// growing has the files that grow, and dirs the IDs of directories. Both are empty without a child.
 	growing map[place]*growingFile
+	dirs    map[place]uint64
 	// cached has the directories whose attributes the kernel may have cached.
 	cached map[uint64]bool
 	// expiries counts the calls of Expire.
@@ -53,7 +54,9 @@ type knownNode struct {
 	users    int
 	lastUsed uint64 // by Nodes.clock
 	isStream bool
-	growing  *growingNode // nil for most nodes
+	// growing and asDir are nil for most nodes.
+	growing *growingNode
+	asDir   *knownDir
 }
 
 func newNodes(root *gofs.Inode, forgetInTree func(id, lookups uint64)) *Nodes {
@@ -61,6 +64,7 @@ func newNodes(root *gofs.Inode, forgetInTree func(id, lookups uint64)) *Nodes {
 		forgetInTree: forgetInTree,
 		nodes:        map[uint64]*knownNode{fuse.FUSE_ROOT_ID: {inode: root, lookups: 1, users: 1}},
 		growing:      map[place]*growingFile{},
+		dirs:         map[place]uint64{},
 		cached:       map[uint64]bool{},
 	}
 }
@@ -216,9 +220,8 @@ func (k *Nodes) subtract(id, lookups uint64) uint64 {
 
 // remove removes a node. The caller must hold mu.
 func (k *Nodes) remove(id uint64) {
-	if n := k.nodes[id].growing; n != nil {
-		k.removeGrowing(n)
-	}
+	k.removeGrowing(id)
+	k.removeDir(id)
 	delete(k.nodes, id)
 	delete(k.cached, id)
 }

@@ -45,6 +45,15 @@ func TouchModTime(fd int) error {
 	return unix.UtimesNano("/proc/self/fd/"+strconv.Itoa(fd), []unix.Timespec{{Nsec: unix.UTIME_OMIT}, {Nsec: unix.UTIME_NOW}})
 }
 
+// Reopen opens a file from OpenPath for reading, and closes it.
+func Reopen(fd int) error {
+	opened, err := unix.Open("/proc/self/fd/"+strconv.Itoa(fd), unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	return unix.Close(opened)
+}
+
 // HideFUSEFromChildren sets close-on-exec on the descriptors of /dev/fuse. go-fuse omits that if it mounts without fusermount3.
 func HideFUSEFromChildren() error {
 	entries, err := os.ReadDir("/proc/self/fd")

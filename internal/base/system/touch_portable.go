@@ -17,5 +17,8 @@ func IsOnDevice(int, int) bool { return false }
 // TouchModTime returns ErrNeedsLinux.
 func TouchModTime(int) error { return CheckMount() }
 
+// Reopen returns ErrNeedsLinux.
+func Reopen(int) error { return CheckMount() }
+
 // HideFUSEFromChildren returns ErrNeedsLinux.
 func HideFUSEFromChildren() error { return CheckMount() }

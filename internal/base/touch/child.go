@@ -75,6 +75,8 @@ func (r *root) visit(root int, path string, action Action) error {
 	switch action {
 	case Touch:
 		return system.TouchModTime(file)
+	case Open:
+		return system.Reopen(file)
 	case Unlink:
 		return unix.Unlinkat(file, name, 0)
 	default:

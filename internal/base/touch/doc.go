@@ -11,8 +11,8 @@ type Mount struct {
 	Point Path
 	// Device is its minor number.
 	Device int
-	// IsReadOnly is set if the mount is read-only, but its superblock isn't.
-	IsReadOnly bool
+	// NeedsCopy makes the child work in a writable copy of the mount. The superblock must be writable.
+	NeedsCopy bool
 }
 
 // An Action is what the child does with a file.
@@ -23,6 +23,8 @@ const (
 	LookUp Action = iota
 	// Touch sets its modification time, which makes IN_MODIFY.
 	Touch
+	// Open opens and closes it, which drops its cached pages.
+	Open
 	// Unlink makes IN_DELETE. The mount must accept it, and remove nothing.
 	Unlink
 )

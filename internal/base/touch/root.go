@@ -34,7 +34,7 @@ func (r *root) acquire() (fd int, err error) {
 
 func (r *root) release() {
 	const nextCall = 10 * time.Millisecond
-	if r.mount.IsReadOnly { // a copy of the mount is slow to make, and doesn't keep the original busy
+	if r.mount.NeedsCopy { // a copy of the mount is slow to make, and doesn't keep the original busy
 		time.AfterFunc(nextCall, r.releaseNow)
 	} else {
 		r.releaseNow()
@@ -80,7 +80,7 @@ func (m Mount) find() (int, error) {
 
 // open opens a mount point. After a lazy unmount, that has other files, which must not be touched.
 func (m Mount) open(point string) (fd int, err error) {
-	if m.IsReadOnly {
+	if m.NeedsCopy {
 		fd, err = system.OpenWritable(point)
 	} else {
 		fd, err = system.OpenPath(unix.AT_FDCWD, point)

@@ -1,12 +1,14 @@
 """New records make IN_MODIFY on an open view and on its directory, and nothing else happens."""
 import ctypes
 import os
+import signal
 import struct
 import subprocess
+import sys
 import time
 from pathlib import Path
 
-from common import IN, KIND, create, create_large, status, until, write
+from common import IN, KIND, create, create_large, start, status, until, write
 
 IN_MODIFY, IN_ALL_EVENTS = 0x2, 0xfff
 IN_READS = 0x1 | 0x10 | 0x20  # IN_ACCESS, IN_CLOSE_NOWRITE and IN_OPEN
@@ -98,10 +100,60 @@ def check_sizes() -> None:
             assert file.seek(0, os.SEEK_END) == size
 
 
+def check_sendfile() -> None:
+    """While another program asks for the growing size, sendfile(2) delivers no zeros from the end of the last page."""
+    loops = {"import os\nwhile True: os.stat('mnt/t-0/values')", f"while True: open('{IN}/t-0/write', 'a').write('x' * 99 + '\\n')"}
+    others = [start(sys.executable, "-c", loop) for loop in loops]
+    read, written = os.pipe()
+    deadline = time.monotonic() + 3
+    while time.monotonic() < deadline:
+        with open("mnt/t-0/values", "rb") as file:
+            size = os.sendfile(written, file.fileno(), os.fstat(file.fileno()).st_size - 50, 30000)
+            assert b"\0" not in os.read(read, size)
+    for other in others:
+        other.kill()
+        other.wait()
+
+
+def check_forgotten_directory() -> None:
+    """A watch on a file outlasts the kernel's cache of names."""
+    watch = Watch("mnt/quiet-0/records.tsv")
+    subprocess.run(["mount", "--internal-only", "-o", "remount", "mnt"], check=True)
+    with open("mnt/quiet-0/records.tsv"):
+        write("quiet", b"new\n")
+        watch.expect()
+
+
+def check_new_topic() -> None:
+    """A group's directory stays the same when its topic is created again."""
+    create("again")
+    with open("mnt/groups/g/again-0/unread"):
+        os.rmdir("mnt/topics/again")
+        create("again")
+        check_view("again", "mnt/groups/g/again-0/unread")
+
+
+def check_stopped_cluster() -> None:
+    """The child never waits for the cluster, so it can't keep the mount busy."""
+    with open("mnt/groups/g/t-0/unread"):
+        watch = Watch("mnt/groups/g/t-0")
+        write("t", b"new\n")
+        watch.expect("unread")
+        (child,) = children()
+        os.kill(int(child), signal.SIGSTOP)
+        write("t", b"new\n")
+        status("mnt/t-0")  # now klogfs knows the new end
+        time.sleep(1.1)  # the kernel's names expire
+        os.kill(int(os.environ["SERVER"]), signal.SIGSTOP)
+        os.kill(int(child), signal.SIGCONT)
+        watch.expect("unread")
+        os.kill(int(os.environ["SERVER"]), signal.SIGCONT)
+
+
 def check_child_again() -> None:
     (child,) = children()
     assert "/dev/fuse" not in [os.readlink(fd) for fd in Path(f"/proc/{child}/fd").glob("*") if fd.exists()]
-    os.kill(int(child), 9)
+    os.kill(int(child), signal.SIGKILL)
     check_view("t", "mnt/t-0/values")
     assert children() not in ([], [child])
 
@@ -125,7 +177,13 @@ if KIND != "store":  # a store measures by itself
 check_quiet()
 check_coalesced()
 check_sizes()
+check_sendfile()
 check_child_again()
+if KIND == "cluster":
+    check_forgotten_directory()
+    check_stopped_cluster()
+if KIND != "disk":
+    check_new_topic()
 if KIND != "cluster":  # there, a file that was only opened has no size, and no lookup finds its node
     check_unchanged()
 Path("child").write_text(children()[0])
