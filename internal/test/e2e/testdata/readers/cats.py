@@ -61,7 +61,7 @@ def check_groups(number: int, cat: str) -> None:
 
 def check_empty_view() -> None:
     """If only the marker of a transaction is left to read, a cat commits past it."""
-    broker = os.environ["SOURCE"].removeprefix("kafka://")
+    broker = status()["listen"]["address"]
     subprocess.run(["kcat", "-b", broker, "-P", "-t", "t", "-X", "transactional.id=cats"], input=b"d\n", check=True)
     until(lambda: status("mnt/t-0")["logEndOffset"] == 5)
     for number, cat in enumerate(tools("cat")):
@@ -75,7 +75,7 @@ check_follow()
 if KIND != "disk":
     for i, command in enumerate(tools("cat")):
         check_groups(i, command)
-if KIND == "cluster":
+if KIND == "store":
     check_empty_view()
 
 # A file that was opened earlier is read to its end, too.

@@ -117,10 +117,11 @@ def check_sendfile() -> None:
 
 def check_forgotten_directory() -> None:
     """A watch on a file outlasts the kernel's cache of names."""
-    watch = Watch("mnt/quiet-0/records.tsv")
+    create("forgotten")
+    watch = Watch("mnt/forgotten-0/values")
     subprocess.run(["mount", "--internal-only", "-o", "remount", "mnt"], check=True)
-    with open("mnt/quiet-0/records.tsv"):
-        write("quiet", b"new\n")
+    with open("mnt/forgotten-0/values"):
+        write("forgotten", b"new\n")
         watch.expect()
 
 
