@@ -31,7 +31,7 @@ type events struct {
 	// isPolling is set while poll runs.
 	isPolling bool
 	isClosed  bool
-	// failure is the reason for that, or the error of the last call.
+	// failure is why the mount can't make events, or the error of the last call.
 	failure error
 }
 

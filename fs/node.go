@@ -152,7 +152,7 @@ func (n *dirNode) Rename(_ context.Context, name string, _ gofs.InodeEmbedder, _
 	return n.denied()
 }
 
-var errNoRotation = errors.New("this file can't be renamed; switch off the logger's rotation, or it may stop writing; retention limits the log's size")
+var errNoRotation = errors.New("this file can't be renamed; switch off the logger's rotation, or it may stop writing")
 
 // directory is a node that embeds dirNode.
 type directory interface {

@@ -18,8 +18,7 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 	v := file.view()
 	id := v.number.id(0)
 	if open := n.openInTail(ctx, v); open != nil {
-		size, err := open.announce(ctx)
-		return open.Operations().EmbeddedInode(), open.attr(ctx, &out.Attr, size, err)
+		return open.enterAgain(ctx, out)
 	}
 	if n.m.sizesTakeRoundTrips() { // the kernel may look up a name twice before the stat or open that needs the answer
 		return n.NewInode(ctx, file, n.m.nodes.unique(id)), v.attr(ctx, &out.Attr, announced{bytes: unknownSize}, nil)
@@ -40,6 +39,15 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before)
 		return n.NewInode(ctx, file, withEdition(id, content)), 0
 	})
+}
+
+// enterAgain returns a node that is open as the result of a lookup.
+func (n *viewNode) enterAgain(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	if n.m.sizesTakeRoundTrips() {
+		return n.EmbeddedInode(), n.attr(ctx, &out.Attr, announced{bytes: unknownSize}, nil)
+	}
+	size, err := n.announce(ctx)
+	return n.EmbeddedInode(), n.attr(ctx, &out.Attr, size, err)
 }
 
 // measureBriefly returns the exact size if that is quickly found, else the estimate. Programs then share the node, and

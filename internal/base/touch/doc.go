@@ -1,6 +1,6 @@
-// Package touch sets the modification times of files in a FUSE mount, from a child process. The kernel makes inotify events only for
-// calls through a mount. Its daemon can't make these calls itself: a process that is killed while it waits for its own file
-// system never ends.
+// Package touch makes system calls on the files of a FUSE mount, from a child process. The kernel makes inotify events only for
+// such calls. The mount's daemon can't make them itself: a process that is killed while it waits for its own file system
+// never ends.
 //
 //	parent.go   starts the child, and sends it the calls
 //	child.go    makes the calls; root.go finds the mount

@@ -102,7 +102,8 @@ def check_sizes() -> None:
 
 def check_sendfile() -> None:
     """While another program asks for the growing size, sendfile(2) delivers no zeros from the end of the last page."""
-    loops = {"import os\nwhile True: os.stat('mnt/t-0/values')", f"while True: open('{IN}/t-0/write', 'a').write('x' * 99 + '\\n')"}
+    loops = ["import os\nwhile True: os.stat('mnt/t-0/values')",
+             f"while True: open('{IN}/t-0/write', 'a').write('x' * 99 + '\\n')"]
     others = [start(sys.executable, "-c", loop) for loop in loops]
     read, written = os.pipe()
     deadline = time.monotonic() + 3
