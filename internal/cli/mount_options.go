@@ -124,7 +124,7 @@ func ownerIDs(c *cli.Context) (uid, gid uint32, _ error) {
 	return uint32(u), uint32(g), nil
 }
 
-// isClosedToItsUser reports whether the kernel will keep out the user who has run sudo, or the owner of the files.
+// isClosedToItsUser reports whether the kernel will keep out the caller of sudo, or the owner of the files.
 func isClosedToItsUser(opts fs.Options) bool {
 	own := strconv.Itoa(os.Getuid())
 	isSudo := cmp.Or(os.Getenv("SUDO_UID"), own) != own

@@ -93,7 +93,7 @@ func (k *Nodes) enterDir(id uint64, out *fuse.EntryOut) fuse.Status {
 		return fuse.ENOENT
 	}
 	n.countOwnLookup()
-	out.NodeId, out.Generation, out.Attr = id, n.asDir.generation, n.asDir.attr
+	*out = fuse.EntryOut{NodeId: id, Generation: n.asDir.generation, Attr: n.asDir.attr}
 	return fuse.OK
 }
 
@@ -110,7 +110,7 @@ func (k *Nodes) enterFile(a alias, out *fuse.EntryOut) fuse.Status {
 	if a.action == touch.Touch {
 		n.lookedUpIn = n.file.call
 	}
-	out.NodeId, out.Generation, out.Attr = n.id, n.generation, n.attr
+	*out = fuse.EntryOut{NodeId: n.id, Generation: n.generation, Attr: n.attr}
 	return fuse.OK
 }
 

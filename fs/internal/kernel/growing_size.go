@@ -116,7 +116,9 @@ func (k *Nodes) noteAnswer(r *Request, n *growingNode, attr *fuse.Attr) (setIn *
 	defer k.mu.Unlock()
 	isOvertaken := n.answered.After(r.begun) && n.attr.Size > attr.Size
 	if !isOvertaken {
-		n.attr, n.growth, n.answered = *attr, r.Growth, time.Now()
+		n.attr = *attr
+		n.growth = r.Growth
+		n.answered = time.Now()
 	}
 	return n.setIn, n.growth == ExactSize && n.childSize != n.attr.Size && n.lookedUpIn.mayOverlap(r)
 }
