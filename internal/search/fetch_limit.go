@@ -16,6 +16,7 @@ const readerBytes = 2 << 20
 // many of them to fill a round trip, so parts count by their size.
 type fetchLimit struct {
 	bytes *semaphore.Weighted
+	all   int64
 	// least is how much a small part counts.
 	least int64
 	// excess is the size of the largest recent part that was larger than asked for, because a source can't cut a batch.
@@ -26,19 +27,21 @@ type fetchLimit struct {
 
 func newFetchLimit(info source.Info) *fetchLimit {
 	all := int64(info.Readers) * readerBytes
-	l := &fetchLimit{bytes: semaphore.NewWeighted(all), turn: semaphore.NewWeighted(1)}
+	l := &fetchLimit{bytes: semaphore.NewWeighted(all), all: all, turn: semaphore.NewWeighted(1)}
 	l.least = all / int64(max(info.SmallReads, info.Readers, 1))
 	l.excess.Store(readerBytes)
 	return l
 }
 
-// acquire waits until a part of some size may be read. The caller must release the weight.
-func (l *fetchLimit) acquire(ctx context.Context, size int64) (weight int64, _ error) {
+// acquire waits until a part of some size may be read. The caller must release the weight. While several merges share
+// their memory, each gets a fraction of its limit.
+func (l *fetchLimit) acquire(ctx context.Context, size, merges int64) (weight int64, _ error) {
 	if err := l.turn.Acquire(ctx, 1); err != nil {
 		return 0, err
 	}
 	defer l.turn.Release(1)
 	weight = min(max(size, l.excess.Load(), l.least), readerBytes)
+	weight = min(weight*merges, l.all)
 	return weight, l.bytes.Acquire(ctx, weight)
 }
 

@@ -14,6 +14,8 @@ type Group struct {
 	Offsets map[logstore.TopicPartition]int64
 	// ChoosesTopics is set if Options.Topics are those of the group. Some of them may be missing, because commits outlast a topic.
 	ChoosesTopics bool
+	// Tracker is nil unless the group commits. It can't be combined with times, Latest or Tail, and needs a Printer.
+	Tracker Tracker
 }
 
 // Topics returns the topics for which the group has offsets.
@@ -46,7 +48,7 @@ func (s *Search) reportAbsent(parts []source.State) {
 	exists := make(map[logstore.TopicPartition]bool, len(parts))
 	for _, p := range parts {
 		exists[p.TopicPartition] = true
-		if _, ok := g.Offsets[p.TopicPartition]; !ok && p.End > 0 {
+		if _, ok := g.Offsets[p.TopicPartition]; !ok && p.End > 0 && g.Tracker == nil {
 			uncommitted = append(uncommitted, fmt.Errorf("group %q has no offset for %s: starting at its first record", g.Name, p.TopicPartition))
 		}
 	}
@@ -63,6 +65,7 @@ func (s *Search) reportAbsent(parts []source.State) {
 func (s *Search) reportCommitsOutside(parts []source.State) {
 	g := s.opts.Group
 	var deleted, beyond []error
+	var unread int64
 	for _, p := range parts {
 		at := s.positions[positionKey{p.TopicPartition, p.TopicID}]
 		if !at.mustCheckCommit || p.Err != nil || at.next == unknown && p.End > 0 {
@@ -73,12 +76,16 @@ func (s *Search) reportCommitsOutside(parts []source.State) {
 		switch {
 		case at.from < at.logStart:
 			deleted = append(deleted, fmt.Errorf("%s, but the records before offset %d were deleted", where, at.logStart))
-		case at.from > p.End:
+			unread += at.logStart - at.from
+		case at.from > p.End && g.Tracker == nil: // a commit tells whether the log ends there, or an open transaction begins
 			beyond = append(beyond, fmt.Errorf("%s, but what can be read ends before offset %d", where, p.End))
 		}
 	}
 	s.notifyOfSome(deleted)
 	s.notifyOfSome(beyond)
+	if g.Tracker != nil && unread > 0 {
+		s.notify(g.missed(unread))
+	}
 }
 
 // notifyOfSome reports the same problem of several partitions. If they are many, it names the first, and counts the others.

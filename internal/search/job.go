@@ -67,6 +67,8 @@ type run struct {
 	// end is where their lines end in the job's text.
 	end     int
 	records int64
+	// next is an offset after them. No later run has a record below it.
+	next int64
 }
 
 const (
@@ -94,7 +96,7 @@ func (j *job) read(ctx context.Context, size int64) source.Part {
 	}
 	j.only.To = min(part.Next, j.only.To)
 	if last := min(part.LogStart, j.only.To) - 1; last >= j.only.From {
-		j.notes = append(j.notes, fmt.Errorf("%s: offsets %d to %d were deleted before the search got there", j.s.TopicPartition, j.only.From, last))
+		j.notes = append(j.notes, j.s.deletedError(j.s.TopicPartition, j.only.From, last))
 	}
 	return part
 }
@@ -187,7 +189,7 @@ func (j *job) account(bytes int64) {
 	j.s.progress.add(j, bytes)
 	j.text = j.s.memory.shrink(j.text)
 	size := int64(jobSize + cap(j.text) + cap(j.runs)*runSize)
-	j.s.memory.used.Add(size - j.memory)
+	j.s.memory.add(size - j.memory)
 	j.memory = size
 }
 
@@ -201,7 +203,7 @@ func (j *job) found() (n int64) {
 
 // free returns the job's memory.
 func (j *job) free() {
-	j.s.memory.used.Add(-j.memory)
+	j.s.memory.add(-j.memory)
 	recycle.Put(j.text)
 	j.text, j.runs, j.memory = nil, nil, 0
 }

@@ -70,7 +70,7 @@ func (j *job) scanBatch(recs *batch.Records) (err error) {
 			return nil
 		}
 		j.next = r.Offset + 1
-		j.addToRuns(r.Timestamp, 1)
+		j.addToRuns(r.Timestamp, 1, j.next)
 	}
 	j.newest, err = j.endBatch(recs)
 	return err
@@ -111,7 +111,7 @@ func (j *job) addValues(recs *batch.Records) bool {
 		return false
 	}
 	if !s.isUnordered {
-		return s.opts.Limit == 0 && j.addRuns(recs)
+		return s.joinsRecords() && j.addRuns(recs)
 	}
 	if !j.hasRoom(recs.Size()) {
 		return false
@@ -121,7 +121,7 @@ func (j *job) addValues(recs *batch.Records) bool {
 		return false // the records before the damage are printed one by one
 	}
 	j.next = h.NextOffset()
-	j.addToRuns(math.MinInt64, int64(h.Count))
+	j.addToRuns(math.MinInt64, int64(h.Count), j.next)
 	return true
 }
 
@@ -144,7 +144,11 @@ func (j *job) addRuns(recs *batch.Records) bool {
 	var r batch.Record
 	for recs.Next(&r) {
 		text = append(append(text, r.Value...), '\n')
-		if len(runs) == len(j.runs) || r.Timestamp > runs[len(runs)-1].timestamp {
+		isFirst := len(runs) == len(j.runs)
+		if !isFirst {
+			runs[len(runs)-1].next = r.Offset
+		}
+		if isFirst || r.Timestamp > runs[len(runs)-1].timestamp {
 			runs = append(runs, run{timestamp: r.Timestamp})
 		}
 		last := &runs[len(runs)-1]
@@ -160,6 +164,9 @@ func (j *job) addRuns(recs *batch.Records) bool {
 	j.text = text
 	j.runs = runs
 	j.next = recs.Header.NextOffset()
+	if len(runs) > 0 {
+		runs[len(runs)-1].next = j.next
+	}
 	return true
 }
 
@@ -185,18 +192,22 @@ func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
 }
 
 // addToRuns notes some records whose lines end the text.
-func (j *job) addToRuns(timestamp, records int64) {
+func (j *job) addToRuns(timestamp, records, next int64) {
 	if j.s.isUnordered {
 		timestamp = math.MinInt64
 	}
-	mayJoin := j.s.isUnordered || j.s.opts.Limit == 0 // the output can only end between two runs
+	mayJoin := j.s.isUnordered || j.s.joinsRecords()
 	if n := len(j.runs); mayJoin && n > 0 && timestamp <= j.runs[n-1].timestamp {
 		j.runs[n-1].end = len(j.text)
 		j.runs[n-1].records += records
+		j.runs[n-1].next = next
 		return
 	}
-	j.runs = append(j.runs, run{timestamp, len(j.text), records})
+	j.runs = append(j.runs, run{timestamp, len(j.text), records, next})
 }
+
+// joinsRecords reports whether a run may have several records. The output ends, and a group commits, only between two runs.
+func (s *Search) joinsRecords() bool { return s.opts.Limit == 0 && s.tracker() == nil }
 
 // mayAddLine reports whether the job may have a new line, if its text grows by some more bytes.
 func (j *job) mayAddLine(more int) bool { return j.hasRoom(more) || j.isTurn && len(j.runs) == 0 }
@@ -211,5 +222,5 @@ func (j *job) hasRoom(more int) bool {
 		j.memory += extra
 		return true
 	}
-	return j.isAlone && need <= j.s.memory.share
+	return j.isAlone && need <= j.s.memory.share()
 }

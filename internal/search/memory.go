@@ -11,7 +11,7 @@ import (
 // DefaultMemory is the default of Options.Memory.
 const DefaultMemory = 256 << 20
 
-// memory limits the lines that were formatted but not printed yet.
+// A Budget is the memory of all merges that run at a time. It limits the lines that were formatted but not printed yet.
 //
 // A merge needs the next timestamp of each partition, but a batch can be large, and there can be thousands of
 // partitions. So a job that finds no memory stops, and keeps only the timestamp of its next record. It saves the rest
@@ -19,28 +19,61 @@ const DefaultMemory = 256 << 20
 //
 // Half of the memory is for all jobs. Of the other half, each partition has an equal share for the job whose lines
 // come next.
+type Budget struct {
+	half int64
+	// allAhead is how far all partitions together are read ahead of the output, in bytes of lines. More would only cost time.
+	allAhead int64
+	// These are the sums for the merges that run.
+	taken, merges, partitions atomic.Int64
+}
+
+// NewBudget returns a budget of some bytes. One line may exceed them.
+func NewBudget(bytes int64) *Budget {
+	const aheadPerCore = 8 << 20
+	return &Budget{half: bytes / 2, allAhead: min(aheadPerCore*int64(runtime.GOMAXPROCS(0)), bytes/4)}
+}
+
+// memory is what one merge has of a Budget.
 type memory struct {
-	half, share int64
-	// ahead is how far each partition is read ahead of the output, in bytes of lines. More would only cost time.
-	ahead int64
-	used  atomic.Int64
+	*Budget
+	streams int64
+	used    atomic.Int64
 	// textPerKiB is how many bytes of lines the last job has found in each KiB.
 	textPerKiB atomic.Int64
 	spill      spill
 }
 
-func newMemory(limit int64, partitions int) *memory {
-	const aheadPerCore = 8 << 20
-	half, n := limit/2, int64(partitions)
-	return &memory{half: half, share: half / n, ahead: min(aheadPerCore*int64(runtime.GOMAXPROCS(0)), half/2) / n}
+// join returns the memory for a merge of some partitions, which must call leave when its jobs have ended.
+func (b *Budget) join(partitions int) *memory {
+	m := &memory{Budget: b, streams: int64(partitions)}
+	b.merges.Add(1)
+	b.partitions.Add(m.streams)
+	return m
+}
+
+func (m *memory) leave() {
+	m.spill.close()
+	m.taken.Add(-m.used.Load())
+	m.partitions.Add(-m.streams)
+	m.merges.Add(-1)
+}
+
+// share and ahead are for one partition.
+func (m *memory) share() int64 { return m.half / m.partitions.Load() }
+func (m *memory) ahead() int64 { return m.allAhead / m.partitions.Load() }
+
+// add counts some bytes as used, and returns how many all merges use.
+func (m *memory) add(n int64) int64 {
+	m.used.Add(n)
+	return m.taken.Add(n)
 }
 
 // take reports whether n bytes are left for all jobs, and takes them if so.
 func (m *memory) take(n int64) bool {
-	if m.used.Add(n) <= m.half {
+	if m.add(n) <= m.half {
 		return true
 	}
-	m.used.Add(-n)
+	m.add(-n)
 	return false
 }
 
@@ -55,7 +88,7 @@ var runLists = sync.Pool{New: func() any { return new([]run) }}
 
 // shrink returns a text in a buffer that isn't much too large. With few partitions, some waste is cheaper than a copy.
 func (m *memory) shrink(b []byte) []byte {
-	if len(b) >= cap(b)/2 || len(b) >= cap(b)/8 && int64(cap(b)) <= m.ahead/4 {
+	if len(b) >= cap(b)/2 || len(b) >= cap(b)/8 && int64(cap(b)) <= m.ahead()/4 {
 		return b
 	}
 	defer recycle.Put(b)

@@ -19,6 +19,8 @@ type head struct {
 	sum    byte
 	job    *job
 	s      *stream
+	// put is that of its position.
+	put func(lines []byte, next int64) error
 	// cancel ends the stream.
 	cancel context.CancelFunc
 }
@@ -26,9 +28,9 @@ type head struct {
 // merge searches some spans at once, and prints their lines.
 func (s *Search) merge(ctx context.Context, spans []span) error {
 	var streams sync.WaitGroup
-	s.memory = newMemory(s.opts.Memory, len(spans))
-	s.isUnordered = s.opts.Printer == nil || len(spans) == 1 && s.opts.Limit == 0
-	defer s.memory.spill.close()
+	s.memory = s.budget.join(len(spans))
+	s.isUnordered = s.opts.Printer == nil || len(spans) == 1 && s.joinsRecords()
+	defer s.memory.leave()
 	defer streams.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -36,7 +38,7 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	for i, r := range spans {
 		ctx, cancel := context.WithCancel(ctx)
 		stream, from := s.newStream(r), r.at.next
-		heads[i] = head{s: stream, cancel: cancel}
+		heads[i] = head{s: stream, put: r.at.put, cancel: cancel}
 		streams.Go(func() { stream.run(ctx, from) })
 	}
 	var waiting queue
@@ -77,15 +79,23 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ error) {
 	s.out.mu.Lock()
 	defer s.out.mu.Unlock()
+	mayJoin := s.tracker() == nil
 	for h := &heads[waiting[0].stream]; len(h.runs) > 0; h = &heads[waiting[0].stream] {
 		start := h.printed
+		var next int64
 		for more := true; more; {
 			s.found += h.runs[0].records
 			h.printed = h.runs[0].end
+			next = h.runs[0].next
 			h.runs = h.runs[1:]
-			more = len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
+			more = mayJoin && len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
 		}
-		err := s.out.write(h.text[start:h.printed])
+		var err error
+		if h.put == nil {
+			err = s.out.write(h.text[start:h.printed])
+		} else {
+			err = h.put(h.text[start:h.printed], next)
+		}
 		if err != nil || len(h.runs) == 0 || s.isComplete() {
 			return true, err
 		}
@@ -128,7 +138,9 @@ func (h *head) advance(ctx context.Context) (bool, error) {
 			return true, nil
 		}
 		j := h.job
-		h.endLines()
+		if err := h.endLines(); err != nil {
+			return false, err
+		}
 		switch {
 		case j.err != nil:
 			h.stop()
@@ -168,10 +180,24 @@ func (h *head) nextJob(ctx context.Context) {
 }
 
 // endLines is called when all lines of the job are printed.
-func (h *head) endLines() {
+func (h *head) endLines() error {
 	for _, err := range h.job.notes {
 		h.s.report(h.s.at, err)
 	}
 	h.s.at.next, h.runs, h.text = h.job.next, nil, nil
 	h.job.free()
+	if h.s.opts.Limit > 0 { // the output may end before the next record of this partition
+		return nil
+	}
+	return h.s.pass(h.s.at, h.job.next)
+}
+
+// pass notes that a partition has no more lines below an offset.
+func (s *Search) pass(at *position, next int64) error {
+	if at.put == nil {
+		return nil
+	}
+	s.out.mu.Lock()
+	defer s.out.mu.Unlock()
+	return at.put(nil, next)
 }

@@ -25,7 +25,7 @@ type lineHeader struct {
 }
 
 // lineHeaderSize is no less than runSize, so lines need no more memory than they take on a tape.
-const lineHeaderSize = 24
+const lineHeaderSize = 32
 
 func (h lineHeader) put(b []byte) {
 	binary.LittleEndian.PutUint64(b, uint64(h.offset))
@@ -73,7 +73,7 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 
 // load gives a job the next line of an overflow, and as many more as its partition has memory for.
 func (j *job) load(o *overflow) error {
-	size := max(lineHeaderSize+o.first.length, int(min(j.s.memory.share, mostText)))
+	size := max(lineHeaderSize+o.first.length, int(min(j.s.memory.share(), mostText)))
 	n := min(size+lineHeaderSize, o.unread()) // with the header of the line that doesn't fit
 	buf := recycle.Get(n)
 	if err := o.peek(buf); err != nil {
@@ -88,7 +88,7 @@ func (j *job) load(o *overflow) error {
 			break
 		}
 		j.text, at = append(j.text, buf[at+lineHeaderSize:end]...), end
-		j.addToRuns(o.first.timestamp, 1)
+		j.addToRuns(o.first.timestamp, 1, o.first.offset+1)
 	}
 	if o.discard(at); at < n {
 		j.next, j.nextTime, j.stopped, j.overflow = o.first.offset, o.first.timestamp, true, o

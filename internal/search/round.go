@@ -37,6 +37,9 @@ type position struct {
 	reported   string
 	awaySince  time.Time
 	formatters format.Formatters
+	// put, unless it is nil, takes the lines in place of the output. They end the selected records below the offset next. The caller
+	// must hold the lock of the output.
+	put func(lines []byte, next int64) error
 }
 
 const unknown = -1
@@ -61,6 +64,9 @@ type span struct {
 // round searches the partitions from their positions up to their ends.
 func (s *Search) round(ctx context.Context, parts []source.State) error {
 	spans := s.spansOf(parts)
+	if s.truncated != nil {
+		return s.truncated
+	}
 	if err := s.findStarts(ctx, spans); err != nil {
 		return err
 	}
@@ -69,6 +75,9 @@ func (s *Search) round(ctx context.Context, parts []source.State) error {
 	}
 	if s.opts.Group != nil {
 		s.reportGroup(parts)
+	}
+	if s.tracker() != nil {
+		return s.printTracked(ctx, parts, withoutEmpty(spans))
 	}
 	if s.opts.Latest {
 		spans = slices.DeleteFunc(spans, func(r span) bool { return r.End == unknown })
@@ -148,7 +157,9 @@ func (s *Search) positionOf(p source.State) *position {
 	if p.Err == nil {
 		next = min(next, p.End)
 	}
-	if next < at.next {
+	if s.tracker() != nil && next < at.next {
+		s.stopAtTruncation(p.TopicPartition, at, next)
+	} else if next < at.next {
 		s.report(at, fmt.Errorf("%s has lost offsets %d to %d: continuing with the records that replace them", p.TopicPartition, next, at.next-1))
 		at.next = next
 	}
@@ -207,6 +218,8 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case s.isStrict:
+		return err
 	case errors.Is(err, source.ErrUnavailable) && !s.follows: // each partition might wait as long
 		return err
 	case errors.Is(err, where.ErrEndless):

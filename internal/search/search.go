@@ -73,6 +73,9 @@ type Search struct {
 	skippers []match.Skipper
 	readers  *semaphore.Weighted
 	fetches  *fetchLimit
+	budget   *Budget
+	// isStrict is set if a partition that can't be read ends the search.
+	isStrict bool
 	progress progress
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
 	memory      *memory
@@ -93,6 +96,9 @@ type Search struct {
 	isFirstRound bool
 	// skipped has the messages of reportSkipped.
 	skipped map[string]bool
+	// tracked has the positions that the Tracker knows. truncated is set once the log of one has lost records.
+	tracked   map[logstore.TopicPartition]*position
+	truncated error
 	// splitWarnings are about the keys that Latest has found in several partitions.
 	splitWarnings []error
 	// These count the records that Filter.Where and Latest had to leave out.
@@ -104,11 +110,17 @@ type Search struct {
 // New returns a search that prints to out.
 func New(from source.Source, opts Options, out io.Writer) *Search {
 	opts.Memory = cmp.Or(opts.Memory, DefaultMemory)
+	s := newSearch(from.Info(), opts, NewBudget(opts.Memory))
+	s.watcher = newPartitionWatcher(from.Watch(opts.Topics), opts.Partitions)
+	s.out = newOutput(out)
+	return s
+}
+
+func newSearch(info source.Info, opts Options, budget *Budget) *Search {
 	s := &Search{
-		watcher: newPartitionWatcher(from.Watch(opts.Topics), opts.Partitions),
-		info:    from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
-		readers: semaphore.NewWeighted(int64(from.Info().Readers)), out: newOutput(out), positions: map[positionKey]*position{},
-		skipped: map[string]bool{}, fetches: newFetchLimit(from.Info()),
+		info: info, opts: opts, budget: budget, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
+		readers: semaphore.NewWeighted(int64(info.Readers)), fetches: newFetchLimit(info),
+		positions: map[positionKey]*position{}, tracked: map[logstore.TopicPartition]*position{}, skipped: map[string]bool{},
 	}
 	s.times.Since, s.times.Before = opts.Since, opts.Until
 	if opts.Grace != nil {
@@ -152,7 +164,7 @@ func (s *Search) run(ctx context.Context) error {
 		if err = cmp.Or(s.out.flush(), timelimit.Sleep(ctx, pause)); err == nil {
 			begun := time.Now()
 			parts, err = s.lookAgain(ctx)
-			pause = min(max(pausePerLook*time.Since(begun), leastPause), mostPause)
+			pause = PauseAfter(time.Since(begun))
 		}
 	}
 	return err
@@ -181,6 +193,11 @@ const (
 	leastPause, mostPause = 50 * time.Millisecond, 2 * time.Second
 	pausePerLook          = 20
 )
+
+// PauseAfter returns how long a follower waits after a look that has taken some time.
+func PauseAfter(look time.Duration) time.Duration {
+	return min(max(pausePerLook*look, leastPause), mostPause)
+}
 
 // checkClock decides whether the next round is the last one. That one is like a search without Follow, so it doesn't
 // leave out an unavailable partition without an error.

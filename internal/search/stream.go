@@ -36,7 +36,7 @@ type stream struct {
 }
 
 func (s *Search) newStream(r span) *stream {
-	st := &stream{Search: s, span: r, partSize: min(max(s.memory.share/4, leastPart), firstPart), expected: s.memory.half}
+	st := &stream{Search: s, span: r, partSize: min(max(s.memory.share()/4, leastPart), firstPart), expected: s.memory.half}
 	st.changed.L = &st.mu
 	return st
 }
@@ -59,7 +59,7 @@ func (s *stream) run(ctx context.Context, from int64) {
 	var fetchNext func(ctx context.Context, size int)
 	for first := from; from < s.End; {
 		size, isAlone := s.awaitRoom(ctx, rest, fetchNext)
-		weight, err := s.fetches.acquire(ctx, size)
+		weight, err := s.fetches.acquire(ctx, size, s.memory.merges.Load())
 		if err != nil {
 			return
 		}
@@ -109,7 +109,7 @@ func (s *stream) awaitRoom(ctx context.Context, rest int64, fetchNext func(ctx c
 	defer s.mu.Unlock()
 	for ctx.Err() == nil && s.jobs > 0 {
 		need := s.held + int64(s.running+1)*s.expected
-		if !s.isEnough && (need <= s.memory.ahead || s.jobs == 1 && need <= s.memory.share) {
+		if !s.isEnough && (need <= s.memory.ahead() || s.jobs == 1 && need <= s.memory.share()) {
 			break
 		}
 		if fetchNext != nil && s.running == 0 && !s.isEnough {
@@ -139,9 +139,9 @@ func (s *stream) noteResult(j *job, bytes int64) {
 // wantedText returns how many bytes of lines a job should have. In a cluster, each job of a partition takes a round trip.
 func (s *stream) wantedText() int64 {
 	if s.info.SmallReads > 0 {
-		return min(s.memory.share/2, mostText)
+		return min(s.memory.share()/2, mostText)
 	}
-	return min(s.memory.share/4, mostText)
+	return min(s.memory.share()/4, mostText)
 }
 
 // take returns the next job when it has ended, or nil after the last one.
@@ -171,7 +171,7 @@ func (s *stream) searchRest(ctx context.Context, j *job) *job {
 	rest := s.newJob(j.next, j.end, true)
 	rest.isTurn, rest.saves, rest.isLast, rest.weight = j.stopped, true, j.isLast, j.weight
 	if j.overflow == nil || rest.load(j.overflow) != nil { // the log still has the records
-		rest.scan(ctx, rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
+		rest.scan(ctx, rest.read(ctx, min(max(s.memory.share(), leastPart), mostPart)))
 	}
 	return rest
 }

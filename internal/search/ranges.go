@@ -1,0 +1,43 @@
+package search
+
+import (
+	"context"
+	"io"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+)
+
+// A Range is the offsets of a log from From up to, but not including, To.
+type Range struct {
+	Log      source.Reader
+	Format   format.Formatter
+	From, To int64
+}
+
+// A Merger prints ranges of logs in the same order as a Search. The order depends only on the records that are left, so a merge
+// can go on from the offsets at which another one has stopped.
+type Merger struct {
+	Info   source.Info
+	Budget *Budget
+	// Times selects records by their timestamps. Its offsets are ignored.
+	Times logstore.Selection
+	// Report is called for the damage that is skipped, and for records that were deleted meanwhile.
+	Report func(error)
+}
+
+// Merge calls put with the next lines of the range with an index. They end its records below the offset next, may be empty, and are
+// valid only during the call. Merge ends at the first error of a log or of put. The ranges must be sorted by partition.
+func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, lines []byte, next int64) error) error {
+	opts := Options{Since: m.Times.Since, Until: m.Times.Before, Printer: &Printer{}, SkipCorrupt: m.Info.SkipCorrupt, Report: m.Report}
+	s := newSearch(m.Info, opts, m.Budget)
+	s.out = newOutput(io.Discard)
+	s.isStrict = true
+	spans := make([]span, len(ranges))
+	for i, r := range ranges {
+		at := &position{next: r.From, put: func(lines []byte, next int64) error { return put(i, lines, next) }}
+		spans[i] = span{State: source.State{Reader: r.Log, TopicPartition: r.Format.TopicPartition, End: r.To}, at: at, format: r.Format}
+	}
+	return s.print(ctx, withoutEmpty(spans))
+}
