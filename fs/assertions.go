@@ -1,14 +1,21 @@
 package fs
 
-import "klogfs/fs/internal/kernel"
+import (
+	"klogfs/fs/internal/kernel"
+	"klogfs/internal/search/topictext"
+	"klogfs/internal/source"
+)
 
 // Package kernel finds these methods of nodes at run time, so a wrong name would switch one off in silence.
 var (
 	_ = []kernel.Deletable{
 		(*partitionNode)(nil), (*offsetsNode)(nil), (*timesNode)(nil), (*schemasNode)(nil), (*writeNode)(nil),
-		(*topicNode)(nil), (*keysNode)(nil), (*rawPartitionNode)(nil),
+		(*topicNode)(nil), (*topicTimesNode)(nil), (*keysNode)(nil), (*rawPartitionNode)(nil),
 	}
 	_ = []kernel.EndlessDir{(*offsetsNode)(nil), (*timesNode)(nil), (*schemasNode)(nil), (*keysNode)(nil), (*rawPartitionNode)(nil)}
 
 	_ kernel.Vanishing = (*rawPartitionNode)(nil)
 )
+
+// An open view finds these methods in the same way.
+var _, _ estimatingReader = source.EstimatingReader(nil), (*topictext.Reader)(nil)

@@ -35,6 +35,7 @@
 //	  node_follow.go     new records
 //	  node_offset.go     records by offset, with xattr.go; node_time.go: by time; node_range.go: ranges of both
 //	node_topics.go       topics, with
+//	  node_topic_files.go  the files that read all their partitions; node_topic_view.go: their views, from package topictext
 //	  node_config.go     their settings, with config_text.go and config_omitted.go
 //	  node_keys.go       their keys, with node_keys_reader.go
 //	node_groups.go       consumer groups, with node_committed.go, node_commit.go and node_unread.go

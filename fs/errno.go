@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"klogfs/batch"
+	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/placement"
 	"klogfs/logstore"
@@ -48,6 +49,7 @@ var errnos = []struct {
 	{batch.ErrTooManyHeaders, syscall.E2BIG},
 	{errOpenMemory, syscall.ENOBUFS},
 	{textfile.ErrEstimated, syscall.EFBIG},
+	{topictext.ErrTooLarge, syscall.EFBIG},
 	{source.ErrTimeout, syscall.ETIMEDOUT},
 	{source.ErrTooFewReplicas, syscall.EAGAIN},
 	{source.ErrDenied, syscall.EACCES},

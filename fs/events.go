@@ -12,6 +12,7 @@ import (
 
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/touch"
+	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
 )
 
@@ -48,7 +49,10 @@ type watchedView struct {
 	// to is the offset at which its selection ends.
 	to int64
 	// end is the end of the log at the first open, or at the last event.
-	end       source.KnownEnd
+	end source.KnownEnd
+	// topic is nil unless p is a wholeTopic. Then a goroutine of its own looks at the logs, and stopTopic ends that.
+	topic     *topictext.Text
+	stopTopic context.CancelFunc
 	openFiles int
 	// isBusy is set during its events, and for good after that of its deletion.
 	isBusy atomic.Bool
@@ -60,7 +64,7 @@ const (
 )
 
 // watchView makes events for a view that a request opens, until the result is called.
-func (m *Mount) watchView(request context.Context, n *viewNode) (stop func()) {
+func (m *Mount) watchView(request context.Context, n *viewNode, r viewReader) (stop func()) {
 	if m.events.views == nil {
 		return func() {}
 	}
@@ -69,7 +73,11 @@ func (m *Mount) watchView(request context.Context, n *viewNode) (stop func()) {
 		return func() {}
 	}
 	key := viewKey{file, n.p.ID()}
-	m.events.add(key, &watchedView{path: n.name, p: n.p, to: n.only.To, end: m.can.KnownEnd(n.p)})
+	view := &watchedView{path: n.name, p: n.p, to: n.only.To, topic: textOf(r)}
+	if view.topic == nil {
+		view.end = m.can.KnownEnd(n.p)
+	}
+	m.events.add(key, view)
 	return func() {
 		m.events.remove(key)
 		file.Unwatch()
@@ -81,6 +89,7 @@ func (e *events) add(key viewKey, view *watchedView) {
 	defer e.mu.Unlock()
 	if e.views[key] == nil {
 		e.views[key] = view
+		view.watchTopic(key.file)
 	}
 	e.views[key].openFiles++
 	if !e.isPolling {
@@ -94,7 +103,17 @@ func (e *events) remove(key viewKey) {
 	defer e.mu.Unlock()
 	e.views[key].openFiles--
 	if e.views[key].openFiles == 0 {
+		e.views[key].stopTopic()
 		delete(e.views, key)
+	}
+}
+
+// watchTopic begins to look for new records and partitions, if the view is of a topic.
+func (v *watchedView) watchTopic(file kernel.GrowingFile) {
+	ctx, stop := context.WithCancel(context.Background())
+	v.stopTopic = stop
+	if v.topic != nil {
+		go v.topic.Watch(ctx, file.Grown)
 	}
 }
 
@@ -151,7 +170,8 @@ func growingPartitions(views map[viewKey]*watchedView) []Partition {
 	})
 }
 
-func (v *watchedView) canGrow() bool { return v.end.Offset < v.to }
+// canGrow reports whether poll must look at the view's partition.
+func (v *watchedView) canGrow() bool { return v.topic == nil && v.end.Offset < v.to }
 
 // advance notes the end of the log, and reports whether it has changed.
 func (v *watchedView) advance(end source.KnownEnd) bool {

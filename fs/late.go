@@ -13,7 +13,12 @@ import (
 
 // awaitClosed waits for the files of a topic that were just closed, until the caller is terminated.
 func (m *Mount) awaitClosed(request context.Context, topic string) error {
-	return m.untilEnded(request, func(ctx context.Context) error { return m.releases.Await(ctx, topic, kernel.ReleaseWait) })
+	return m.untilEnded(request, func(ctx context.Context) error { return m.awaitReleases(ctx, topic) })
+}
+
+// awaitReleases is like awaitClosed, until the context ends.
+func (m *Mount) awaitReleases(ctx context.Context, topic string) error {
+	return m.releases.Await(ctx, topic, kernel.ReleaseWait)
 }
 
 // refresh is like awaitClosed, and then finds what another process has added to a partition.

@@ -27,6 +27,14 @@ var (
 	networkLimits = limits{open: 1 << 30, budget: 256 << 20}
 )
 
+// listedLimit returns how much is measured of a topic whose size is only shown. The sources have the same limits for a partition.
+func (m *Mount) listedLimit() limit {
+	if m.info.Slow() || m.isBucket {
+		return limit{bytes: 1 << 20, isOptional: true}
+	}
+	return limit{bytes: 64 << 20, isOptional: true}
+}
+
 // longWait is the time after which a wait for a size shows in the log and in status.json.
 const longWait = time.Second
 
@@ -34,6 +42,8 @@ const longWait = time.Second
 type limit struct {
 	bytes      int64
 	fromBudget bool
+	// isOptional is set if an estimate does no harm.
+	isOptional bool
 }
 
 // errOverLimit is returned if a text would cost too much to measure.
@@ -61,8 +71,11 @@ type measuredView struct {
 // records identifies a selection of records.
 type records struct {
 	partition uint32
+	isTopic   bool
 	only      logstore.Selection
 }
+
+func (n *viewNode) records() records { return records{n.p.ID(), n.isTopic, n.only} }
 
 // measurement is a view that programs wait for. They measure it in turn, so the first one does the work. If that
 // one is interrupted, the next one goes on from there.
@@ -79,7 +92,7 @@ func (n *viewNode) measure(request context.Context, name string, text source.Mea
 	if err != nil {
 		return 0, err
 	}
-	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format}
+	view := measuredView{records: n.records(), format: n.format}
 	return awaitMeasurement(request, n, view, tree.Measurement{File: n.name, Program: name, LogBytes: cost}, most, text.SizeContext)
 }
 
@@ -110,6 +123,8 @@ func (m *Mount) joinMeasurement(view measuredView, wanted tree.Measurement, most
 	defer all.mu.Unlock()
 	running := all.running[view]
 	switch {
+	case wanted.LogBytes > most.bytes && most.isOptional:
+		return nil
 	case wanted.LogBytes > most.bytes,
 		running == nil && most.fromBudget && !all.budget.spend(view, wanted.LogBytes, all.limits.budget, time.Now()):
 		m.warnOfEstimate(&measurement{Measurement: wanted})

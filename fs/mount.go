@@ -22,6 +22,7 @@ import (
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
+	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/recent"
 )
@@ -86,6 +87,8 @@ type Mount struct {
 	measuring  measuring
 	lastOpened lastOpened
 	openViews  openViews
+	// topicTexts is nil if the store can't show whole topics.
+	topicTexts *topictext.Texts
 	// hasPassthrough is set if the kernel offers passthrough, and this process may use it.
 	hasPassthrough bool
 	// noPassthrough holds the log directories whose files the kernel can't read without klogfs,
@@ -133,6 +136,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	if m.info.Slow() || m.isBucket {
 		m.measuring.limits = networkLimits
 	}
+	m.topicTexts = m.newTopicTexts()
 	m.registry = newRegistry(m.can.Metrics, m.kernel.Metrics.Collect)
 	m.metrics.registry = m.registry
 	addFusermountToPath()

@@ -26,6 +26,13 @@ type followNode struct {
 	format logstore.Format
 }
 
+// enterFollow looks up a follow file of a partition or a wholeTopic.
+func (n *node) enterFollow(ctx context.Context, p Partition, f logstore.Format, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
+	follow := &followNode{node{m: n.m}, p, f}
+	follow.attr(&out.Attr)
+	return n.NewInode(ctx, follow, id)
+}
+
 // attr fills in the attributes.
 func (n *followNode) attr(a *fuse.Attr) { n.m.fileAttr(a, followSize, n.p.ModTime()) }
 
@@ -44,7 +51,10 @@ func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	err := n.m.refresh(ctx, n.p)
 	var f Follower
 	if err == nil {
-		f, err = n.p.Follow(ctx, n.format)
+		err = n.m.untilEnded(ctx, func(ctx context.Context) (err error) {
+			f, err = n.p.Follow(ctx, n.format)
+			return err
+		})
 	}
 	if err != nil {
 		return nil, 0, n.m.errno("follow", n.p.Name(), err)

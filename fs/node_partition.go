@@ -167,9 +167,7 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 		if errno := n.m.await(ctx, n.p); errno != 0 {
 			return nil, errno
 		}
-		follow := &followNode{node{m: n.m}, n.p, f.format}
-		follow.attr(&out.Attr)
-		return n.NewInode(ctx, follow, n.id(syscall.S_IFREG, f.kind)), 0
+		return n.enterFollow(ctx, n.p, f.format, n.id(syscall.S_IFREG, f.kind), out), 0
 	}
 	return nil, syscall.ENOENT
 }

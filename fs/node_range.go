@@ -64,13 +64,22 @@ func (n *offsetsNode) lookupRange(ctx context.Context, name string, out *fuse.En
 	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/offset/"+name, f, only), out)
 }
 
-// lookupRange looks up a range of times. Both ends are relative to the same current time.
+// lookupRange looks up a range of times.
 func (n *timesNode) lookupRange(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	f, only, errno := n.parseRange(name)
+	if errno != 0 {
+		return nil, errno
+	}
+	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/time/"+name, f, only), out)
+}
+
+// parseRange parses a range of times. Both ends are relative to the same current time.
+func (n *timesNode) parseRange(name string) (logstore.Format, logstore.Selection, syscall.Errno) {
 	only, now := logstore.Everything(), time.Now()
 	parse := func(s string) (int64, bool) { return n.parse(name, s, now) }
 	f, ok := parseRange(name, &only.Since, &only.Before, parse)
 	if !ok {
-		return nil, n.noRange(name, only.Since, only.Before)
+		return f, only, n.noRange(name, only.Since, only.Before)
 	}
-	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/time/"+name, f, only), out)
+	return f, only, 0
 }

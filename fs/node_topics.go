@@ -72,7 +72,7 @@ func (n *topicsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	return n.m.deletion(ctx, name, func() error { return n.m.store.DeleteTopic(ctx, name) })
 }
 
-// topicNode is the directory of a topic: its configuration, and links to its partitions.
+// topicNode is the directory of a topic: its configuration, its files, and links to its partitions.
 type topicNode struct {
 	dirNode
 	topic string
@@ -117,7 +117,7 @@ func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	}
 	number, ok := parseOffset(name)
 	if !ok {
-		return nil, syscall.ENOENT
+		return n.enterReader(ctx, name, out)
 	}
 	p, errno := n.m.partition(ctx, n.topic+"-"+strconv.FormatInt(number, 10))
 	if errno != 0 {

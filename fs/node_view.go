@@ -15,7 +15,20 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/textfile"
 )
+
+// viewReader is the part of a TextReader that an open view needs.
+type viewReader interface {
+	ReadText(ctx context.Context, pos int64, size int) ([]byte, Buffer, error)
+	Close()
+}
+
+// estimatingReader is a viewReader whose size may be an estimate.
+type estimatingReader interface {
+	SetUpperHalf(textfile.UpperHalf)
+	ReadPages(ctx context.Context, pos int64, size int) ([]byte, Buffer, error)
+}
 
 // viewNode shows records of a partition as one text. The text grows, so the kernel must not cache
 // it or its size.
@@ -24,11 +37,13 @@ import (
 // and only as long as no text shifts. Otherwise each lookup returns a node of its own.
 type viewNode struct {
 	node
-	p      Partition
-	name   string // the path in the mount
-	number viewNumber
-	format logstore.Format
-	only   logstore.Selection
+	p Partition
+	// isTopic is set in a topicViewNode. Then p is a wholeTopic, and the node must not select its text.
+	isTopic bool
+	name    string // the path in the mount
+	number  viewNumber
+	format  logstore.Format
+	only    logstore.Selection
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
 	shownIno atomic.Uint64
 	// lacksSize is set while the kernel has unknownSize, and isExact while it has the length of the text.
@@ -97,7 +112,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if err := n.m.refresh(ctx, n.p); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
-	if r := n.reader(); r != nil {
+	if r, ok := n.reader().(TextReader); ok {
 		return n.opened(ctx, r.Again()), fuse.FOPEN_DIRECT_IO, 0
 	}
 	h, err := n.openFirst(ctx)
@@ -107,8 +122,8 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
 
-func (n *viewNode) opened(request context.Context, r TextReader) *viewHandle {
-	h := &viewHandle{r: r, n: n, opener: kernel.Thread(request), stopEvents: n.m.watchView(request, n)}
+func (n *viewNode) opened(request context.Context, r viewReader) *viewHandle {
+	h := &viewHandle{r: r, n: n, opener: kernel.Thread(request), stopEvents: n.m.watchView(request, n, r)}
 	n.m.openViews.add(h)
 	n.hasPages.Store(false)
 	n.mu.Lock()
@@ -131,7 +146,7 @@ func (n *viewNode) closed(h *viewHandle) {
 }
 
 // reader returns the reader of an open file, or nil.
-func (n *viewNode) reader() TextReader {
+func (n *viewNode) reader() viewReader {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(n.open) == 0 {
@@ -147,7 +162,7 @@ func (n *viewNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) sysca
 
 // viewHandle is a view that is open.
 type viewHandle struct {
-	r          TextReader
+	r          viewReader
 	n          *viewNode
 	opener     caller.ID
 	stopEvents func()
@@ -165,7 +180,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 	if h.refusesPages(kernel.Of(ctx), off) {
 		return nil, syscall.EINVAL
 	}
-	if r, ok := h.r.(source.EstimatingReader); ok {
+	if r, ok := h.r.(estimatingReader); ok {
 		r.SetUpperHalf(h.n.upperHalf(kernel.Thread(ctx)))
 	}
 	text, buf, err := h.read(ctx, off, len(dest))
@@ -187,7 +202,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf Buffer, err error) {
 	pages := kernel.Of(ctx).FillsPages && !h.n.lacksSize.Load()
 	read := func(ctx context.Context) (r reply, err error) {
-		if estimating, ok := h.r.(source.EstimatingReader); ok && pages {
+		if estimating, ok := h.r.(estimatingReader); ok && pages {
 			r.b, r.buf, err = estimating.ReadPages(ctx, off, size)
 		} else {
 			r.b, r.buf, err = h.r.ReadText(ctx, off, size)
@@ -213,6 +228,9 @@ func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte
 
 // mayLackRecords reports whether the log may be longer than klogfs knows, or is about to be.
 func (h *viewHandle) mayLackRecords() bool {
+	if h.n.isTopic { // its reader looks for them
+		return false
+	}
 	return !h.n.p.Writable() || h.n.m.releases.Has(h.n.p.TopicPartition().Topic)
 }
 

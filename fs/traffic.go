@@ -26,8 +26,11 @@ func (t *traffic) of(id uint32) *readCount {
 	return nil
 }
 
-// countText counts a part of a view, which has a line for each record.
+// countText counts a part of a view, which has a line for each record. The text of a topic doesn't tell the partitions.
 func (t *traffic) countText(p Partition, text []byte) {
+	if _, isTopic := p.(wholeTopic); isTopic {
+		return
+	}
 	if c := t.of(p.ID()); c != nil {
 		c.records.Add(int64(bytes.Count(text, []byte{'\n'})))
 		c.bytes.Add(int64(len(text)))

@@ -20,7 +20,7 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 	if open := n.openInTail(ctx, v); open != nil {
 		return open.enterAgain(ctx, out)
 	}
-	if n.m.sizesTakeRoundTrips() { // the kernel may look up a name twice before the stat or open that needs the answer
+	if v.hasCostlySize() { // the kernel may look up a name twice before the stat or open that needs the answer
 		return n.NewInode(ctx, file, n.m.nodes.unique(id)), v.attr(ctx, &out.Attr, announced{bytes: unknownSize}, nil)
 	}
 	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
@@ -41,9 +41,12 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 	})
 }
 
+// hasCostlySize reports whether even an estimate costs too much for a lookup.
+func (n *viewNode) hasCostlySize() bool { return n.isTopic || n.m.sizesTakeRoundTrips() }
+
 // enterAgain returns a node that is open as the result of a lookup.
 func (n *viewNode) enterAgain(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	if n.m.sizesTakeRoundTrips() {
+	if n.hasCostlySize() {
 		return n.EmbeddedInode(), n.attr(ctx, &out.Attr, announced{bytes: unknownSize}, nil)
 	}
 	size, err := n.announce(ctx)

@@ -40,7 +40,7 @@ func (n *viewNode) announce(request context.Context) (announced, error) {
 		return announced{}, err
 	}
 	return awaitText(request, n, func(ctx context.Context) (size announced, err error) {
-		if r := n.reader(); r != nil {
+		if r, ok := n.reader().(TextReader); ok {
 			size.bytes, err = r.SizeContext(ctx)
 			size.exact = true
 			if r, ok := r.(source.EstimatingReader); ok {
@@ -154,7 +154,7 @@ func (n *viewNode) reaches(request context.Context, program caller.Program, r so
 	if program.Reach == 0 {
 		return true, nil
 	}
-	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format, by: program}
+	view := measuredView{records: n.records(), format: n.format, by: program}
 	wanted := tree.Measurement{File: n.name, Program: program.Name, LogBytes: program.Reach}
 	return awaitMeasurement(request, n, view, wanted, limit{bytes: math.MaxInt64}, func(ctx context.Context) (bool, error) {
 		if program.Use == caller.Tails {

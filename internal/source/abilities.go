@@ -43,6 +43,8 @@ type Abilities struct {
 	// PollEnds looks for new records in partitions that are sorted by topic. It doesn't wait for a cluster. It is set together with
 	// KnownEnd.
 	PollEnds func(parts []Partition)
+	// WholeTopics is for the files that show all partitions of a topic.
+	WholeTopics *WholeTopics
 	// AfterTopicChange calls a function after partitions were deleted or a topic has gained or lost its keys, until stop is
 	// called. If this process makes the change, the function returns before the change does.
 	AfterTopicChange func(changed func()) (stop func())

@@ -77,6 +77,7 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 		TopicDefaults: func(context.Context, string) (config.Server, error) { return store.TopicDefaults(), nil },
 		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
 		KnownEnd: knownEnd, PollEnds: s.pollEnds,
+		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
 	}
 	if store.IsMirror() {
 		s.Can.Mirror = mirrorStatus(store, d)

@@ -8,6 +8,7 @@
 //	records.go    single records by offset; time.go: by time
 //	watch.go      the ends of many logs; fetcher.go: their record batches; traffic.go: which of them are read most;
 //	              search_window.go: how many are fetched at once
+//	whole_topic.go the same for the files of a topic
 //	*_ahead.go    fetching and decoding before a reader asks; lease.go: using their memory again
 //	describe.go   the status, the metrics and what top shows; logs.go: the sizes of many logs
 //	text.go       records as text, with its positions (index.go), its size (size.go, sample.go, disk.go), its readers

@@ -30,6 +30,10 @@ type fetcher struct {
 	idle       *time.Timer
 }
 
+func (s *Store) newFetcher(p *Partition) *fetcher {
+	return &fetcher{p: p, share: trafficShare{seen: s.searchedBytes.Load()}}
+}
+
 // OffsetForTime implements fetched.Fetcher.
 func (f *fetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
 	offset, err := f.p.OffsetForTime(ctx, timestamp)

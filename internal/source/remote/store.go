@@ -113,6 +113,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
 		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds, AfterTopicChange: s.catalog.afterDeletion.Add,
 		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced, KnownEnd: knownEnd, PollEnds: s.pollEnds,
+		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: s.newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
 	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {

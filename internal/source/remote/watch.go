@@ -58,8 +58,7 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 	}
 	all := make([]source.State, len(parts))
 	for i, end := range w.s.ends(ctx, parts) {
-		f := &fetcher{p: parts[i], share: trafficShare{seen: w.s.searchedBytes.Load()}}
-		all[i] = w.catalog.State(parts[i].tp.Topic, end, f)
+		all[i] = w.catalog.State(parts[i].tp.Topic, end, w.s.newFetcher(parts[i]))
 	}
 	return all, nil
 }

@@ -1,0 +1,83 @@
+package topictext
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/search"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+// follower implements source.Follower. It reads a text that begins at the ends of the logs.
+type follower struct {
+	*Text
+	// pos is guarded by the text's turn.
+	pos int64
+}
+
+// Follow returns a reader of the records that the topic of a partition gets from now on, also in new partitions.
+func (all *Texts) Follow(ctx context.Context, first source.Partition, f logstore.Format) (source.Follower, error) {
+	t := all.Text(first, f, logstore.Everything())
+	if err := t.open(ctx); err != nil {
+		return nil, err
+	}
+	t.index.next = mark{from: t.ends(), ends: t.ends()}
+	return &follower{Text: t}, nil
+}
+
+// Close implements source.Follower.
+func (f *follower) Close() { f.close() }
+
+// ReadText implements source.Follower. If the context is already done, it returns the text that is there.
+func (f *follower) ReadText(ctx context.Context, size int) ([]byte, source.Buffer, error) {
+	reading := ctx
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		reading, cancel = context.WithCancel(context.WithoutCancel(ctx))
+		defer cancel()
+		defer time.AfterFunc(timelimit.Of(time.Second), cancel).Stop()
+	}
+	for {
+		text, err := f.readNow(reading, size)
+		if err != nil || len(text) > 0 {
+			return text, nil, err
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, nil, err
+		}
+		if err := timelimit.Sleep(ctx, search.PauseAfter(f.seen.Load().took)); err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+// readNow returns the rest of a piece, or nothing if there are no new records.
+func (f *follower) readNow(ctx context.Context, size int) ([]byte, error) {
+	if err := f.lock(ctx); err != nil {
+		return nil, err
+	}
+	defer f.unlock()
+	defer f.stopWhenIdle()
+	b, err := f.bufferAt(ctx, f.pos)
+	if b == nil && err == nil {
+		err = f.look(ctx, false)
+		if err == nil {
+			b, err = f.bufferAt(ctx, f.pos)
+		}
+	}
+	if b == nil {
+		f.forgetFailure(ctx)
+		f.setCurrent(nil)
+		return nil, err
+	}
+	f.setCurrent(b)
+	f.all.cache.remove(f.Text, b.pos)
+	f.index.forgetBefore(len(f.index.pieces)) // a follower never goes back
+	text := b.text[f.pos-b.pos:]
+	text = bytes.Clone(text[:min(len(text), size)])
+	f.pos += int64(len(text))
+	return text, nil
+}

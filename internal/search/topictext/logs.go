@@ -1,0 +1,209 @@
+package topictext
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/search"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+)
+
+// log is a partition of a text. A new one is appended, so each keeps its index.
+type log struct {
+	// Bounds are those of the last look.
+	source.Bounds
+	// format has the schemas of the first look, so that no line ever changes.
+	format format.Formatter
+	// The selected records are from the offset from up to to, if isResolved is set.
+	from, to   int64
+	isResolved bool
+}
+
+// offsets has an offset for each log of a text. It lacks those that were added later. Nobody changes it once it is shared.
+type offsets []int64
+
+func (o offsets) of(log int) int64 {
+	if log < len(o) {
+		return o[log]
+	}
+	return 0
+}
+
+// A look is what was seen of the logs at one moment.
+type look struct {
+	ends     offsets
+	modified time.Time
+	ended    time.Time
+	took     time.Duration
+}
+
+// ends returns where the logs have ended at the last look.
+func (t *Text) ends() offsets { return t.seen.Load().ends }
+
+// ModTime returns when the newest log was changed, as of the last look.
+func (t *Text) ModTime() time.Time {
+	if seen := t.seen.Load(); seen != nil {
+		return seen.modified
+	}
+	return t.first.ModTime()
+}
+
+// look finds the records and the partitions that are new.
+func (t *Text) look(ctx context.Context, isOpening bool) error {
+	if err := t.all.AwaitWriters(ctx, t.topic()); err != nil {
+		return err
+	}
+	begun := time.Now()
+	all, err := t.all.Source.Bounds(ctx, t.topic(), isOpening)
+	if errors.Is(err, logstore.ErrUnknownTopic) || t.first.Deleted() {
+		return fmt.Errorf("%s: %w", t.topic(), logstore.ErrDeleted)
+	}
+	if err != nil {
+		return err
+	}
+	if err := t.checkLogs(); err != nil {
+		return err
+	}
+	seen := &look{ended: time.Now(), took: time.Since(begun)}
+	t.update(all)
+	for _, l := range t.logs {
+		seen.ends = append(seen.ends, l.End)
+		if modified := l.ModTime(); modified.After(seen.modified) {
+			seen.modified = modified
+		}
+	}
+	t.firstLook = cmp.Or(t.firstLook, seen)
+	t.seen.Store(seen)
+	return nil
+}
+
+// lookUnlessJustDone is like look. But in half a round trip, no program on this machine can have added a record.
+func (t *Text) lookUnlessJustDone(ctx context.Context) error {
+	seen := t.seen.Load()
+	if seen != nil && t.all.Info.Slow() && time.Since(seen.ended) < min(seen.took/2, 100*time.Millisecond) {
+		return nil
+	}
+	return t.look(ctx, seen == nil)
+}
+
+// update takes over new bounds.
+func (t *Text) update(all []source.Bounds) {
+	known := make(map[uint32]int, len(t.logs))
+	for i, l := range t.logs {
+		known[l.ID()] = i
+	}
+	for _, b := range all {
+		i, isKnown := known[b.ID()]
+		if !isKnown {
+			t.logs = append(t.logs, log{Bounds: b, format: b.Formatter(t.format)})
+			continue
+		}
+		old := t.logs[i].Bounds
+		b.End = max(b.End, old.End)
+		b.Truncation = old.Truncation // checkLogs moves it on
+		t.logs[i].Bounds = b
+	}
+}
+
+// checkLogs returns an error if offsets of the text may now have other records.
+func (t *Text) checkLogs() error {
+	for i := range t.logs {
+		l := &t.logs[i]
+		if l.Deleted() {
+			return fmt.Errorf("%s: %w", l.Name(), logstore.ErrDeleted)
+		}
+		end, last := l.Truncation.After(l.End)
+		if end < l.End {
+			return fmt.Errorf("%s has lost its records from offset %d on, as in an unclean election: open the file again: %w", l.Name(), end, syscall.ESTALE)
+		}
+		l.Truncation = last
+	}
+	return nil
+}
+
+// eachLog calls f for all logs, several at a time.
+func (t *Text) eachLog(ctx context.Context, f func(context.Context, *log) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(max(t.all.Info.Readers, t.all.Info.SmallReads/4)) // each may hold a whole fetch
+	for i := range t.logs {
+		g.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return f(ctx, &t.logs[i])
+		})
+	}
+	return g.Wait()
+}
+
+// resolve finds the offsets of the selected times.
+func (t *Text) resolve(ctx context.Context) error {
+	if !slices.ContainsFunc(t.logs, func(l log) bool { return !l.isResolved }) {
+		return nil
+	}
+	return t.eachLog(ctx, func(ctx context.Context, l *log) (err error) {
+		if !l.isResolved {
+			l.from, l.to, err = t.all.Source.Offsets(ctx, l.Bounds, t.format, t.times)
+			l.isResolved = err == nil
+		}
+		return err
+	})
+}
+
+// ranges returns what a merge reads between two offsets of each log. It returns nil if that is nothing.
+func (t *Text) ranges(ctx context.Context, from, to offsets) ([]search.Range, error) {
+	if err := t.resolve(ctx); err != nil {
+		return nil, err
+	}
+	all := make([]search.Range, len(to))
+	isEmpty := true
+	for i := range all {
+		l := &t.logs[i]
+		all[i] = search.Range{Format: l.format, From: max(from.of(i), l.from), To: min(to[i], l.to)}
+		if all[i].From < all[i].To {
+			all[i].Log = t.all.Source.NewReader(l.Partition)
+			isEmpty = false
+		}
+	}
+	if isEmpty {
+		return nil, nil
+	}
+	return all, nil
+}
+
+// Watch calls grown whenever the logs have more records than at the last call, or at the last look before the first. It returns when
+// the context ends. It goes on after an error, of which it tells in the same way, because the reader must come across it.
+func (t *Text) Watch(ctx context.Context, grown func()) {
+	const failed = -1
+	seen := t.seen.Load()
+	var last int64
+	for _, end := range seen.ends {
+		last += end
+	}
+	for took := seen.took; timelimit.Sleep(ctx, search.PauseAfter(took)) == nil; {
+		begun := time.Now()
+		all, err := t.all.Source.Bounds(ctx, t.topic(), false)
+		took = time.Since(begun)
+		var sum int64
+		for _, b := range all {
+			sum += b.End
+		}
+		if err != nil {
+			sum = failed
+		}
+		if sum != last {
+			grown()
+		}
+		last = sum
+	}
+}

@@ -1,0 +1,182 @@
+package topictext
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"syscall"
+	"time"
+
+	"klogfs/internal/base/recycle"
+	"klogfs/internal/search"
+)
+
+const (
+	// The first piece of a merge is small, so that head needn't wait. Each further one is twice as large, up to mostPiece.
+	firstPiece, mostPiece = 32 << 10, 512 << 10
+	// idleTime is the pause of a reader after which its merge stops, and frees its memory.
+	idleTime = 2 * time.Second
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// errChanged is returned if a position no longer means what it has meant.
+var errChanged = fmt.Errorf("records were removed while the file was open, so its text has shifted: open it again: %w", syscall.ESTALE)
+
+// errDone ends a merge that has made all its pieces.
+var errDone = errors.New("no more pieces are needed")
+
+// A merge runs in the background, and makes pieces. Those that nobody has taken are not yet part of the text.
+type merge struct {
+	// pos is the position of the next piece. isNew is set if that is the end of the index.
+	pos    int64
+	isNew  bool
+	pieces chan made
+	// err is valid when pieces is closed.
+	err  error
+	stop context.CancelFunc
+}
+
+// made is the text of a piece. For a new piece, next has the offsets after it.
+type made struct {
+	text []byte
+	sum  uint32
+	next offsets
+}
+
+func (t *Text) merger() *search.Merger {
+	return &search.Merger{Info: t.all.Info, Budget: t.all.budget, Times: t.times, Report: t.all.reportSkipped}
+}
+
+// startMerge replaces the merge by one that calls run.
+func (t *Text) startMerge(pos int64, isNew bool, run func(ctx context.Context, m *merge) error) {
+	t.stopMerge()
+	ctx, stop := context.WithCancel(context.Background())
+	m := &merge{pos: pos, isNew: isNew, pieces: make(chan made, 2), stop: stop}
+	t.merge = m
+	go func() {
+		defer close(m.pieces)
+		m.err = run(ctx, m)
+	}()
+}
+
+// stopMerge doesn't wait, because a merge may be stuck in a disk or a registry.
+func (t *Text) stopMerge() {
+	if t.merge != nil {
+		t.merge.stop()
+		t.merge = nil
+	}
+}
+
+// stopWhenIdle is called at the end of a read.
+func (t *Text) stopWhenIdle() {
+	if t.merge == nil {
+		return
+	}
+	if t.idle != nil {
+		t.idle.Reset(idleTime)
+		return
+	}
+	t.idle = time.AfterFunc(idleTime, func() {
+		select {
+		case t.turn <- struct{}{}:
+			t.stopMerge()
+			t.unlock()
+		default: // another call is in progress
+			t.idle.Reset(idleTime)
+		}
+	})
+}
+
+func (m *merge) send(ctx context.Context, piece made) error {
+	select {
+	case m.pieces <- piece:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// take returns the next piece, or false and the merge's error after the last one.
+func (m *merge) take(ctx context.Context) (piece made, ok bool, _ error) {
+	select {
+	case piece, ok = <-m.pieces:
+	case <-ctx.Done():
+		if len(m.pieces) == 0 {
+			return made{}, false, ctx.Err()
+		}
+		piece, ok = <-m.pieces
+	}
+	if !ok {
+		return made{}, false, m.err
+	}
+	m.pos += int64(len(piece.text))
+	return piece, true, nil
+}
+
+// makeNew makes new pieces, which end between two records.
+func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []search.Range) error {
+	next := make(offsets, len(ranges))
+	for i, r := range ranges {
+		next[i] = r.From
+	}
+	var text []byte
+	size := firstPiece
+	send := func() error {
+		piece := made{text, crc32.Checksum(text, castagnoli), slices.Clone(next)}
+		size = min(2*size, mostPiece)
+		text = nil
+		return m.send(ctx, piece)
+	}
+	err := merger.Merge(ctx, ranges, func(log int, lines []byte, after int64) error {
+		if len(text)+len(lines) > cap(text) {
+			if len(text) > 0 {
+				if err := send(); err != nil {
+					return err
+				}
+			}
+			text = recycle.Get(max(size, len(lines)))[:0]
+		}
+		text = append(text, lines...)
+		next[log] = after
+		return nil
+	})
+	if sendErr := send(); err == nil {
+		err = sendErr
+	}
+	return err
+}
+
+// makeAgain makes some pieces of one round again. It reads only their fields that never change.
+func (m *merge) makeAgain(ctx context.Context, merger *search.Merger, ranges []search.Range, pieces []piece) error {
+	text := recycle.Get(pieces[0].size)[:0]
+	err := merger.Merge(ctx, ranges, func(_ int, lines []byte, _ int64) error {
+		for len(text)+len(lines) >= pieces[0].size {
+			rest := pieces[0].size - len(text)
+			text = append(text, lines[:rest]...)
+			lines = lines[rest:]
+			if crc32.Checksum(text, castagnoli) != pieces[0].sum {
+				return errChanged
+			}
+			if err := m.send(ctx, made{text: text}); err != nil {
+				return err
+			}
+			pieces = pieces[1:]
+			if len(pieces) == 0 {
+				return errDone
+			}
+			text = recycle.Get(pieces[0].size)[:0]
+		}
+		text = append(text, lines...)
+		return nil
+	})
+	switch {
+	case err == nil:
+		return errChanged
+	case errors.Is(err, errDone):
+		return nil
+	}
+	return err
+}

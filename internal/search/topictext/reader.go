@@ -1,0 +1,154 @@
+package topictext
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/textfile"
+	"klogfs/logstore/view"
+)
+
+// A Reader is an open file with a Text. It is safe for concurrent use.
+type Reader struct {
+	*Text
+	// isMisled is set if the program may take the estimate for the length.
+	isMisled atomic.Bool
+
+	// The text's turn guards these. next is where the last read has ended, at the time read.
+	next int64
+	read time.Time
+	// hasJumped is set once a read has begun elsewhere.
+	hasJumped bool
+	// hasLooked is set if a read has looked for new records since the last one that has found the end.
+	hasLooked bool
+}
+
+// Open opens the text, which then has all records that exist now. It returns fs.ErrClosed if all its readers were closed.
+func (t *Text) Open(ctx context.Context) (*Reader, error) {
+	if err := t.open(ctx); err != nil {
+		return nil, err
+	}
+	return &Reader{Text: t}, nil
+}
+
+// Close closes the reader. It waits for a read in progress.
+func (r *Reader) Close() { r.close() }
+
+// SetUpperHalf is like that of a textfile.Reader, but no position can count from the end.
+func (r *Reader) SetUpperHalf(u textfile.UpperHalf) { r.isMisled.Store(u != textfile.FromStart) }
+
+// ReadText is like that of a source.TextReader. A canceled read doesn't affect later ones.
+func (r *Reader) ReadText(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error) {
+	return source.TextOf(r.readAt(ctx, pos, size, false))
+}
+
+// ReadPages is like ReadText, for reads with which the kernel fills its page cache.
+func (r *Reader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error) {
+	return source.TextOf(r.readAt(ctx, pos, size, true))
+}
+
+func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*view.Bytes, error) {
+	if err := r.lock(ctx); err != nil {
+		return nil, err
+	}
+	defer r.unlock()
+	defer r.stopWhenIdle()
+	if err := r.checkRead(ctx, pos, size); err != nil {
+		return nil, err
+	}
+	b := view.NewBytes(size)
+	read := r.readStraight
+	if pages || pos != r.next {
+		read = r.readAfterJump
+	}
+	n, err := read(ctx, b.B, pos, pages)
+	if err != nil {
+		b.Release()
+		r.forgetFailure(ctx)
+		return nil, err
+	}
+	b.B = b.B[:n]
+	r.next = pos + int64(n)
+	r.read = time.Now()
+	return b, nil
+}
+
+// forgetFailure is called when a reader gets an error, so that its next read tries again.
+func (t *Text) forgetFailure(ctx context.Context) {
+	if ctx.Err() == nil {
+		t.stopMerge()
+	}
+}
+
+// checkRead returns an error if a read must not begin.
+func (r *Reader) checkRead(ctx context.Context, pos int64, size int) error {
+	if r.first.Deleted() {
+		return fmt.Errorf("%s: %w", r.topic(), logstore.ErrDeleted)
+	}
+	skipped := pos - r.index.end
+	isFar := skipped > leastSpacing // the kernel reads ahead, in any order
+	if r.isMisled.Load() && !r.size.isExact {
+		if isFar && pos >= r.size.estimate/2 || pos+int64(size) >= r.size.estimate {
+			return ErrTooLarge
+		}
+	}
+	if !isFar {
+		return nil
+	}
+	return r.checkJump(ctx, skipped)
+}
+
+// readStraight reads on from the last read.
+func (r *Reader) readStraight(ctx context.Context, dest []byte, pos int64, _ bool) (int, error) {
+	n, err := r.fillOrLook(ctx, dest, pos)
+	if n == 0 || err != nil && ctx.Err() != nil {
+		return 0, err
+	}
+	if !r.hasJumped {
+		r.dropBefore(pos)
+	}
+	return n, nil // the next read gets the error
+}
+
+// readAfterJump is for a reader that won't notice if the text is short.
+func (r *Reader) readAfterJump(ctx context.Context, dest []byte, pos int64, pages bool) (n int, err error) {
+	r.hasJumped = true
+	if pages { // they must agree with the size that the kernel has
+		n, err = r.fill(ctx, dest, pos)
+	} else {
+		n, err = r.fillOrLook(ctx, dest, pos)
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case n < len(dest) && pos+int64(n) < r.size.overstated:
+		return 0, errChanged
+	case pages && pos > r.index.end && r.size.wasEstimated():
+		// The kernel takes the first short answer for the end of the file, and may get the answers in any order.
+		clear(dest)
+		return len(dest), nil
+	}
+	return n, nil
+}
+
+// fillOrLook is like fill, but looks for new records if it begins at the end. It does so only once for a program that reads on at
+// once: otherwise cat would never reach the end of a busy topic.
+func (r *Reader) fillOrLook(ctx context.Context, dest []byte, pos int64) (int, error) {
+	const atOnce = 100 * time.Millisecond
+	n, err := r.fill(ctx, dest, pos)
+	if n > 0 || err != nil {
+		return n, err
+	}
+	if !r.hasLooked || time.Since(r.read) > atOnce {
+		if err := r.lookUnlessJustDone(ctx); err != nil {
+			return 0, err
+		}
+		n, err = r.fill(ctx, dest, pos)
+	}
+	r.hasLooked = n > 0
+	return n, err
+}

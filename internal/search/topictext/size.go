@@ -1,0 +1,207 @@
+package topictext
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"klogfs/internal/base/fingerprint"
+	"klogfs/internal/source"
+)
+
+// size is what is known about the length of a text.
+type size struct {
+	// estimate is 0 until somebody gets one.
+	estimate int64
+	// If isExact is set, the text has so many bytes up to some ends. isTold is set once somebody has got such a size.
+	bytes           int64
+	ends            offsets
+	isExact, isTold bool
+	// overstated is a size that was told, but was too large, because records were removed before a reader got there.
+	overstated int64
+}
+
+func (s *size) wasEstimated() bool { return s.estimate > 0 && !s.isTold }
+
+// correct is called with the length of the text that was made up to some ends.
+func (s *size) correct(bytes int64, ends offsets) {
+	if ends == nil || !isWithin(s.ends, ends) {
+		return
+	}
+	if s.isTold && bytes < s.bytes {
+		s.overstated = s.bytes
+	}
+	s.bytes = bytes
+	s.ends = ends
+	s.isExact = true
+}
+
+// isWithin reports whether no end of a is after that of b.
+func isWithin(a, b offsets) bool {
+	for i, end := range a {
+		if end > b.of(i) {
+			return false
+		}
+	}
+	return true
+}
+
+// Announce returns the length of the text, with the records that are new. Until the text was measured or read to its end, it returns
+// an estimate, and reads no records.
+func (t *Text) Announce(ctx context.Context) (bytes int64, isExact bool, _ error) {
+	if err := t.lock(ctx); err != nil {
+		return 0, false, err
+	}
+	defer t.unlock()
+	if t.size.isExact {
+		bytes, err := t.measure(ctx)
+		return bytes, true, err
+	}
+	if t.seen.Load() == nil {
+		if err := t.look(ctx, true); err != nil {
+			return 0, false, err
+		}
+	}
+	if t.size.estimate == 0 {
+		t.size.estimate = t.estimate()
+	}
+	return t.size.estimate, false, nil
+}
+
+// estimate returns more than twice the length of the text, unless its batches compress extremely well. It is a multiple of each
+// page size. wc -c trusts any other size, but checks this one with a read, which can fail.
+func (t *Text) estimate() int64 {
+	const spare, perByte, perOffset, page = 256 << 20, 8, 256, 64 << 10
+	most := float64(spare)
+	for _, l := range t.logs {
+		most += perByte*float64(l.Bytes) + perOffset*float64(l.End-l.Start)
+	}
+	return int64(min(2*most, math.MaxInt64/2)) / page * page
+}
+
+// Unmeasured implements source.MeasurableText. Announce must come first.
+func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
+	if err := t.lock(ctx); err != nil {
+		return 0, err
+	}
+	defer t.unlock()
+	logs := make([]source.Bounds, len(t.logs))
+	for i, l := range t.logs {
+		logs[i] = l.Bounds
+	}
+	bytes, err := t.all.Source.Unmeasured(ctx, logs, t.format, t.times, most)
+	if err == nil && t.index.end > 0 { // see measure
+		bytes = max(bytes, t.unreadBytes())
+	}
+	return bytes, err
+}
+
+// SizeContext implements source.MeasurableText.
+func (t *Text) SizeContext(ctx context.Context) (int64, error) {
+	if err := t.lock(ctx); err != nil {
+		return 0, err
+	}
+	defer t.unlock()
+	return t.measure(ctx)
+}
+
+// measure looks for new records, and returns the length of the text.
+func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
+	if err := t.lookUnlessJustDone(ctx); err != nil {
+		return 0, err
+	}
+	switch {
+	case t.size.isExact:
+		bytes, err = t.countOn(ctx, t.size.bytes, t.size.ends)
+	case t.index.end > 0: // the text may have records that the partitions no longer have
+		bytes, err = t.countOn(ctx, t.index.end, t.index.next.from)
+	default:
+		bytes, err = t.addUp(ctx)
+	}
+	if err == nil {
+		err = t.checkLogs()
+	}
+	if err != nil {
+		return 0, err
+	}
+	t.size.bytes = bytes
+	t.size.ends = t.ends()
+	t.size.isExact = true
+	t.size.isTold = true
+	return bytes, nil
+}
+
+// addUp returns the sum of the partitions' texts, which have the same lines. Their sources keep those sizes.
+func (t *Text) addUp(ctx context.Context) (int64, error) {
+	var sum atomic.Int64
+	var hasOtherSchemas atomic.Bool
+	err := t.eachLog(ctx, func(ctx context.Context, l *log) error {
+		bytes, err := t.all.Source.Size(ctx, l.Bounds, t.format, t.times)
+		sum.Add(bytes)
+		if l.Formatter(t.format) != l.format {
+			hasOtherSchemas.Store(true)
+		}
+		return err
+	})
+	if err == nil && hasOtherSchemas.Load() {
+		return t.countOn(ctx, 0, nil)
+	}
+	return sum.Load(), err
+}
+
+// countOn merges from some offsets to the ends, and adds the length of that text to some bytes.
+func (t *Text) countOn(ctx context.Context, bytes int64, from offsets) (int64, error) {
+	ranges, err := t.ranges(ctx, from, t.ends())
+	if ranges == nil {
+		return bytes, err
+	}
+	err = t.merger().Merge(ctx, ranges, func(_ int, lines []byte, _ int64) error {
+		bytes += int64(len(lines))
+		return nil
+	})
+	return bytes, err
+}
+
+// unreadBytes returns about how much of the logs a merge reads from the end of the index on. The logs must be resolved.
+func (t *Text) unreadBytes() int64 {
+	var sum float64
+	for i, l := range t.logs {
+		offsets := min(l.End, l.to) - max(l.Start, l.from, t.index.next.from.of(i))
+		sum += float64(l.Bytes) * float64(max(offsets, 0)) / float64(max(l.End-l.Start, 1))
+	}
+	return int64(sum)
+}
+
+// checkJump returns ErrTooLarge if skipping some bytes after the index would read too much of the logs.
+func (t *Text) checkJump(ctx context.Context, skipped int64) error {
+	if err := t.resolve(ctx); err != nil {
+		return err
+	}
+	unread := float64(t.unreadBytes())
+	cost := float64(skipped)
+	if t.size.isExact {
+		cost *= unread / float64(max(t.size.bytes-t.index.end, 1))
+	}
+	if min(cost, unread) > float64(t.all.MostJump) {
+		return ErrTooLarge
+	}
+	return nil
+}
+
+// Numbering implements source.NumberedText. Two texts have the same number only if they have the same lines in the same order. That
+// is certain only if each was measured, and has had the same ends at each look.
+func (t *Text) Numbering(ctx context.Context) (uint64, error) {
+	if err := t.lock(ctx); err != nil {
+		return 0, err
+	}
+	defer t.unlock()
+	parts := append([]int64{t.size.bytes}, t.ends()...)
+	for _, l := range t.logs {
+		parts = append(parts, l.Start)
+	}
+	if !t.size.isTold || !slices.Equal(t.ends(), t.firstLook.ends) {
+		parts = append(parts, t.firstLook.ended.UnixNano())
+	}
+	return fingerprint.Of(parts...), nil
+}

@@ -1,0 +1,124 @@
+package topictext
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/search"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+// ErrTooLarge is returned if finding the size or a position would read more of the logs than a mount allows.
+var ErrTooLarge = errors.New("the topic is too large to find its size or its end: read it from its start, read a range such as " +
+	"time/-5m.., or read follow for new records; --exact-sizes lifts the limit")
+
+// Options are those of a mount.
+type Options struct {
+	Source *source.WholeTopics
+	Info   source.Info
+	// MostJump is how many bytes of the logs one read may pass to get to its position.
+	MostJump int64
+	// AwaitWriters is called before each look at the ends of a topic.
+	AwaitWriters func(ctx context.Context, topic string) error
+	Log          *slog.Logger
+}
+
+// Texts makes the texts of a mount. They share their memory, so that it doesn't grow with their number.
+type Texts struct {
+	Options
+	budget *search.Budget
+	cache  *cache
+}
+
+// New returns the texts of a mount.
+func New(opts Options) *Texts {
+	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache()}
+}
+
+// reportSkipped logs the damage that a merge skips. Deleted records are no news.
+func (all *Texts) reportSkipped(err error) {
+	if batch.IsCorruption(err) {
+		all.Log.Error("damaged batch", slog.Any("cause", err))
+	}
+}
+
+// A Text is the selected records of a topic. It is safe for concurrent use.
+type Text struct {
+	all    *Texts
+	first  source.Partition
+	format logstore.Format
+	times  logstore.Selection
+	// seen is the result of the last look, or nil.
+	seen atomic.Pointer[look]
+
+	// turn is full during a call. It guards the fields below.
+	turn chan struct{}
+	// readers counts the open files. isClosed is set after the last one.
+	readers   int
+	isClosed  bool
+	logs      []log
+	firstLook *look
+	size      size
+	index     index
+	// merge is nil unless one runs. idle stops it when the reader pauses.
+	merge *merge
+	idle  *time.Timer
+	// current is the piece in which the last read has ended, or nil. It must outlast the cache: if records were removed meanwhile,
+	// it couldn't be merged again.
+	current *buffer
+}
+
+// Text returns a new text of the topic of a partition. It holds no memory for records unless it is open.
+func (all *Texts) Text(first source.Partition, f logstore.Format, times logstore.Selection) *Text {
+	return &Text{all: all, first: first, format: f, times: times, turn: make(chan struct{}, 1)}
+}
+
+func (t *Text) topic() string { return t.first.TopicPartition().Topic }
+
+func (t *Text) lock(ctx context.Context) error {
+	select {
+	case t.turn <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if t.isClosed {
+		t.unlock()
+		return fs.ErrClosed
+	}
+	return nil
+}
+
+func (t *Text) unlock() { <-t.turn }
+
+// open adds a reader, which gets all records that exist now. It returns fs.ErrClosed if the last one has gone.
+func (t *Text) open(ctx context.Context) error {
+	if err := t.lock(ctx); err != nil {
+		return err
+	}
+	defer t.unlock()
+	if err := t.look(ctx, true); err != nil {
+		return err
+	}
+	t.readers++
+	return nil
+}
+
+// close removes a reader.
+func (t *Text) close() {
+	t.turn <- struct{}{}
+	defer t.unlock()
+	t.readers--
+	if t.readers > 0 {
+		return
+	}
+	t.isClosed = true
+	t.stopMerge()
+	t.setCurrent(nil)
+	t.all.cache.removeAll(t)
+}

@@ -1,0 +1,100 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/batch"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+// This file implements source.WholeTopics.
+
+func (s *Store) topicBounds(ctx context.Context, topic string, isOpening bool) ([]source.Bounds, error) {
+	w := watcher{store: s, topics: source.Topics{topic}}
+	parts := w.selected()
+	if len(parts) == 0 {
+		return nil, cmp.Or(w.checkPresent(), fmt.Errorf("%s: %w", topic, logstore.ErrUnknownTopic))
+	}
+	all := make([]source.Bounds, len(parts))
+	shown := make([]source.State, len(parts))
+	var g errgroup.Group
+	g.SetLimit(s.readers())
+	for i, p := range parts {
+		shown[i].TopicPartition = p.TopicPartition()
+		g.Go(func() (err error) {
+			all[i], err = s.boundsOf(ctx, p, isOpening)
+			return err
+		})
+	}
+	err := g.Wait()
+	for _, log := range w.addIgnored(shown) {
+		err = cmp.Or(err, log.Err)
+	}
+	return all, cmp.Or(w.checkPresent(), err)
+}
+
+func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, isOpening bool) (source.Bounds, error) {
+	err := p.AwaitReady(ctx)
+	if err == nil && isOpening {
+		err = p.Refresh()
+	}
+	if err == nil {
+		err = p.AwaitTransactions(ctx)
+	}
+	if err != nil {
+		return source.Bounds{}, fmt.Errorf("%s: %w", p.Name(), err)
+	}
+	log := p.Files()
+	truncation := log.LastTruncation()
+	end, err := readableEnd(log, !isOpening)
+	if errors.Is(err, logstore.ErrLost) && end > 0 && s.SkipsCorrupt() {
+		err = nil
+	}
+	return source.Bounds{Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation}, err
+}
+
+func newReader(p source.Partition) source.Reader { return dirLog{p.(localPartition).Files()} }
+
+func offsetsOf(ctx context.Context, log source.Bounds, _ logstore.Format, only logstore.Selection) (from, to int64, err error) {
+	if only.Since < 0 {
+		return log.Start, only.To, nil
+	}
+	from, err = newReader(log.Partition).OffsetForTime(ctx, only.Since)
+	switch {
+	case errors.Is(err, logstore.ErrNoRecord):
+		return log.End, only.To, nil
+	case batch.IsCorruption(err): // the reader will come across the damage
+		return log.Start, only.To, nil
+	}
+	return from, only.To, err
+}
+
+// textSize prefers the view without an end, which has probably been measured before.
+func textSize(ctx context.Context, log source.Bounds, f logstore.Format, only logstore.Selection) (int64, error) {
+	p := log.Partition.(localPartition)
+	if knownEnd(p).Offset == log.End {
+		size, err := p.Partition.Select(f, only).SizeContext(ctx)
+		if err != nil || knownEnd(p).Offset == log.End {
+			return size, err
+		}
+	}
+	only.To = log.End
+	return p.Partition.Select(f, only).SizeContext(ctx)
+}
+
+func unmeasured(ctx context.Context, logs []source.Bounds, f logstore.Format, only logstore.Selection, most int64) (sum int64, _ error) {
+	for _, log := range logs {
+		bytes, err := log.Partition.(localPartition).Partition.Select(f, only).Unmeasured(ctx, max(most-sum, 0))
+		if err != nil {
+			return 0, err
+		}
+		sum += bytes
+	}
+	return sum, nil
+}

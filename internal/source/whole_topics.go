@@ -1,0 +1,34 @@
+package source
+
+import (
+	"context"
+
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+)
+
+// WholeTopics is what a mount needs to show all partitions of a topic as one text. Its functions are safe for concurrent use.
+type WholeTopics struct {
+	// Bounds returns the logs that a topic has now, sorted by number, or an error if one of them can't be read. Unless isOpening is
+	// set, it may show a new partition or log start offset a little later, and may leave out Bytes.
+	Bounds func(ctx context.Context, topic string, isOpening bool) ([]Bounds, error)
+	// NewReader returns a reader that has fetched nothing yet. It asks no cluster.
+	NewReader func(p Partition) Reader
+	// Offsets returns a range of offsets with all records that the partition's own text has for a selection of times.
+	Offsets func(ctx context.Context, log Bounds, f logstore.Format, only logstore.Selection) (from, to int64, err error)
+	// Size returns the length of that text up to log.End.
+	Size func(ctx context.Context, log Bounds, f logstore.Format, only logstore.Selection) (int64, error)
+	// Unmeasured returns about how many bytes Size would read of some logs. A result over most is a rough one.
+	Unmeasured func(ctx context.Context, logs []Bounds, f logstore.Format, only logstore.Selection, most int64) (int64, error)
+}
+
+// Bounds describes a log at one moment.
+type Bounds struct {
+	Partition
+	// Records can be read from Start up to End.
+	Start, End int64
+	// Bytes is about the size of the log, or 0 if that is unknown.
+	Bytes int64
+	// Truncation is the last one of the log.
+	Truncation *partition.Truncation
+}
