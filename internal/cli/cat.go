@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"runtime"
 	"slices"
@@ -26,8 +27,9 @@ func catCommand() *cli.Command {
 		Description: `  klogfs cat kafka://broker:9092 orders
   klogfs cat --since -1h --grep tea --json /var/lib/kafka/data 'order*'
   klogfs cat --tail 10 --follow --where '.value.qty > 1' /mnt/log orders
+  klogfs cat --follow --group shipper --commit /mnt/log orders
 
-Reads all partitions of the topics, and changes nothing. SOURCE is kafka://HOST:PORT, a mount point, log directories or
+Reads all partitions of the topics. Only --commit changes anything. SOURCE is kafka://HOST:PORT, a mount point, log directories or
 s3://BUCKET/PREFIX. A TIME looks like 14:00, 2026-12-17T14:00, 15m or today, and is local unless it has a zone. A REGEXP is
 as for grep -E.`,
 		OnUsageError: usageError,
@@ -51,7 +53,8 @@ func catRangeFlags() []cli.Flag {
 		&cli.StringFlag{Name: "since", Usage: "select records at or after `TIME`"},
 		&cli.StringFlag{Name: "until", Usage: "select records before `TIME`"},
 		&cli.StringFlag{Name: "offset", Aliases: []string{"o"}, Usage: "start at `OFFSET`: 100, -10, 100..200, beginning or end"},
-		&cli.StringFlag{Name: "group", Usage: "start at the offsets of `GROUP`, and commit nothing"},
+		&cli.StringFlag{Name: "group", Usage: "start at the offsets of `GROUP`"},
+		boolFlag("commit", "commit for --group what the output's reader has got"),
 		boolFlag("from-beginning", "start at the first offset, which is the default"),
 		boolFlag("latest", "select the newest record of each key, but no tombstone"),
 		&cli.Int64Flag{Name: "tail", DefaultText: "all", Usage: "print only the last `N` selected records"},
@@ -87,8 +90,12 @@ func catOutputFlags() []cli.Flag {
 }
 
 func catAction(c *cli.Context) error {
+	defer untilSignal(c)()
 	found, err := cat(c)
+	isEnd, err := explainSignal(c, err)
 	switch {
+	case isEnd:
+		return nil
 	case errors.Is(err, errUsage):
 		return err
 	case errors.Is(err, search.ErrIncomplete):
@@ -150,14 +157,18 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		store.Log = log
 	}
 	store.Topics = topicsToOpen(c, topics)
-	in, err := openToRead(c, from, source.Options{
+	reading := source.Options{
 		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,
 		OnQuota: out.stderr.warnOfQuota,
-	})
-	if err != nil {
-		return 0, err
 	}
-	defer closeSoon(in)
+	err = withCatSource(c, from, reading, func(in source.Source) (err error) {
+		found, err = searchSource(ctx, c, in, schemas, opts, out)
+		return err
+	})
+	return found, explainUnknownTopic(err, from)
+}
+
+func searchSource(ctx context.Context, c *cli.Context, in source.Source, schemas *registry.Registry, opts search.Options, out *catOutput) (found int64, err error) {
 	if err := startAtGroup(c, in, &opts); err != nil {
 		return 0, err
 	}
@@ -173,10 +184,18 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	if schemas.Serdes().HasFilesOnlyForOthers(opts.Topics.Has) {
 		out.report(errors.New("--decode names no file for these topics: correct the name before the ="))
 	}
-	s := search.New(in, opts, out)
-	out.search.Store(s)
-	found, err = s.Run(ctx)
+	run := func(ctx context.Context, to io.Writer) (err error) {
+		s := search.New(in, opts, to)
+		out.search.Store(s)
+		found, err = s.Run(ctx)
+		return err
+	}
+	if c.Bool("commit") {
+		err = runCommitting(ctx, in, opts, out, run)
+	} else {
+		err = run(ctx, out)
+	}
 	pointToDeletedTopic(c, in, err)
 	pointToBucket(c, in, err)
-	return found, explainUnknownTopic(err, from)
+	return found, err
 }

@@ -41,10 +41,12 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	name := c.String("group")
 	offsets, err := source.CommittedOffsets(c.Context, s, name)
 	warnOfDamagedCommits(c, s)
-	if errors.Is(err, logstore.ErrUnknownGroup) {
+	switch isNew := errors.Is(err, logstore.ErrUnknownGroup); {
+	case isNew && !c.Bool("commit"):
 		return unknownGroup(c, s, name)
-	}
-	if err != nil {
+	case isNew && len(opts.Topics) == 0:
+		return usage("TOPIC is missing: group %q is new, so it has no topics yet", name)
+	case !isNew && err != nil:
 		return fmt.Errorf("--group: %w", err)
 	}
 	opts.Group = &search.Group{Name: name, Offsets: offsets, ChoosesTopics: len(opts.Topics) == 0}

@@ -14,6 +14,9 @@ func parseCatRange(c *cli.Context, opts *search.Options) (err error) {
 	if opts.Partitions, err = parsePartitionRanges(verbatimValues(c, "partition")); err != nil {
 		return err
 	}
+	if err := checkCommitFlag(c); err != nil {
+		return err
+	}
 	if err := checkGroupFlag(c); err != nil {
 		return err
 	}

@@ -1,6 +1,11 @@
 package system
 
-import "golang.org/x/sys/unix"
+import (
+	"errors"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
 
 // SocketState is what the kernel knows about a connection.
 type SocketState struct {
@@ -26,4 +31,10 @@ func poll(fd int, events int16) int16 {
 // IsReaderGone reports whether a descriptor is a pipe without a reader.
 func IsReaderGone(fd int) bool {
 	return poll(fd, unix.POLLOUT)&brokenEvents != 0 // macOS reports nothing unless it is asked for an event
+}
+
+// AwaitWritable waits until a small write won't block, but succeed or fail. It returns false if the time is over, or a signal has come.
+func AwaitWritable(fd int, wait time.Duration) bool {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, int(wait.Milliseconds()))
+	return n > 0 || err != nil && !errors.Is(err, unix.EINTR)
 }

@@ -46,3 +46,9 @@ func AwaitReadable(fd int, wait time.Duration) bool {
 	n, err := unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, &timeout, nil)
 	return err == nil && n > 0
 }
+
+// UnreadInPipe returns how many bytes a pipe holds. It works on the end that writes, even after the reader has gone.
+func UnreadInPipe(fd int) (int, error) {
+	n, err := unix.IoctlGetUint32(fd, unix.TIOCINQ) // the same as FIONREAD
+	return int(n), err
+}

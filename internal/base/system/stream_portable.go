@@ -71,3 +71,6 @@ func AwaitReadable(fd int, wait time.Duration) bool {
 	n, err := unix.Poll(polled, int(milliseconds))
 	return err == nil && n > 0 && polled[0].Revents&unix.POLLNVAL == 0
 }
+
+// UnreadInPipe fails. BSD's FIONREAD answers only for the end that reads.
+func UnreadInPipe(int) (int, error) { return 0, errors.ErrUnsupported }

@@ -1,6 +1,7 @@
 package mounted
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+
+	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
@@ -95,22 +98,28 @@ func (m *Mount) Members(context.Context, string) (map[logstore.TopicPartition]so
 	return nil, nil
 }
 
-// CommitOffsets implements source.GroupAdmin. It commits one offset after the other.
-func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+// CommitOffsets implements source.GroupAdmin. Each offset is a commit of its own. After an error, it begins no more.
+func (m *Mount) CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+	const atOnceInCluster = 64 // each takes round trips
 	dir, err := groupDir(group)
 	if err != nil {
 		return err
 	}
-	for _, tp := range source.SortedPartitions(offsets) {
-		if err := logstore.ValidateTopic(tp.Topic); err != nil {
-			return err
-		}
-		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
-		if err != nil {
-			return translate(err, tp.String(), meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange})
-		}
+	g, committing := errgroup.WithContext(ctx)
+	g.SetLimit(1)
+	if m.isCluster() {
+		g.SetLimit(atOnceInCluster)
 	}
-	return nil
+	for _, tp := range source.SortedPartitions(offsets) {
+		g.Go(func() error {
+			if err := cmp.Or(committing.Err(), logstore.ValidateTopic(tp.Topic)); err != nil {
+				return err
+			}
+			err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
+			return translate(err, tp.String(), meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange})
+		})
+	}
+	return g.Wait()
 }
 
 // DeleteOffsets implements source.GroupAdmin.

@@ -210,8 +210,11 @@ func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[log
 	var all []cluster.GroupOffset
 	for tp, offset := range offsets {
 		p, err := s.partition(ctx, tp)
-		var end int64
-		if err == nil {
+		if err != nil {
+			return err
+		}
+		end := p.state().end
+		if offset < 0 || offset > end { // a reader knows the end, and saves a round trip for each partition
 			end, err = p.highWatermark(ctx)
 		}
 		if err != nil {
