@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
 
@@ -70,4 +73,32 @@ func (n *committedNode) parse(ctx context.Context, text string) (int64, error) {
 		return 0, fmt.Errorf("%q is not an offset, earliest or latest: %w", text, syscall.EINVAL)
 	}
 	return offset, nil
+}
+
+// enterCommit looks up tree.CommitFile.
+func (n *groupNode) enterCommit(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	f := newCommandNode(n.m, "commit", n.commitAll)
+	f.maxLine = tree.MostCommitBytes
+	empty := func(context.Context) (content, error) { return content{modified: n.m.started}, nil }
+	return n.enterSmallFile(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, tree.CommitFile), empty, f, out)
+}
+
+// commitAll commits the offsets in a line of tree.CommitFile.
+func (n *groupNode) commitAll(ctx context.Context, line string) error {
+	var byName map[string]int64
+	if err := json.Unmarshal([]byte(line), &byName); err != nil {
+		return fmt.Errorf("%w; use klogfs groups, which writes this file: %w", err, syscall.EINVAL)
+	}
+	offsets := make(map[logstore.TopicPartition]int64, len(byName))
+	for name, offset := range byName {
+		tp, err := logstore.ParseTopicPartition(name)
+		if err != nil {
+			return err
+		}
+		offsets[tp] = offset
+	}
+	if err := n.m.awaitClosed(ctx, kernel.AllTopics); err != nil {
+		return err
+	}
+	return n.m.store.CommitOffsets(ctx, n.group, offsets)
 }

@@ -129,6 +129,9 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if name == tree.OffsetsFile {
 		return n.enterQuery(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, name), n.openOffsets, out)
 	}
+	if name == tree.CommitFile {
+		return n.enterCommit(ctx, out)
+	}
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
 		return nil, syscall.ENOENT

@@ -189,7 +189,7 @@ func (j *job) account(bytes int64) {
 	j.s.progress.add(j, bytes)
 	j.text = j.s.memory.shrink(j.text)
 	size := int64(jobSize + cap(j.text) + cap(j.runs)*runSize)
-	j.s.memory.add(size - j.memory)
+	j.s.memory.used.Add(size - j.memory)
 	j.memory = size
 }
 
@@ -203,7 +203,7 @@ func (j *job) found() (n int64) {
 
 // free returns the job's memory.
 func (j *job) free() {
-	j.s.memory.add(-j.memory)
+	j.s.memory.used.Add(-j.memory)
 	recycle.Put(j.text)
 	j.text, j.runs, j.memory = nil, nil, 0
 }

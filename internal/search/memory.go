@@ -24,7 +24,7 @@ type Budget struct {
 	// allAhead is how far all partitions together are read ahead of the output, in bytes of lines. More would only cost time.
 	allAhead int64
 	// These are the sums for the merges that run.
-	taken, merges, partitions atomic.Int64
+	used, merges, partitions atomic.Int64
 }
 
 // NewBudget returns a budget of some bytes. One line may exceed them.
@@ -37,13 +37,12 @@ func NewBudget(bytes int64) *Budget {
 type memory struct {
 	*Budget
 	streams int64
-	used    atomic.Int64
 	// textPerKiB is how many bytes of lines the last job has found in each KiB.
 	textPerKiB atomic.Int64
 	spill      spill
 }
 
-// join returns the memory for a merge of some partitions, which must call leave when its jobs have ended.
+// join returns the memory for a merge of some partitions, which must call leave when it has freed its jobs.
 func (b *Budget) join(partitions int) *memory {
 	m := &memory{Budget: b, streams: int64(partitions)}
 	b.merges.Add(1)
@@ -53,7 +52,6 @@ func (b *Budget) join(partitions int) *memory {
 
 func (m *memory) leave() {
 	m.spill.close()
-	m.taken.Add(-m.used.Load())
 	m.partitions.Add(-m.streams)
 	m.merges.Add(-1)
 }
@@ -62,18 +60,12 @@ func (m *memory) leave() {
 func (m *memory) share() int64 { return m.half / m.partitions.Load() }
 func (m *memory) ahead() int64 { return m.allAhead / m.partitions.Load() }
 
-// add counts some bytes as used, and returns how many all merges use.
-func (m *memory) add(n int64) int64 {
-	m.used.Add(n)
-	return m.taken.Add(n)
-}
-
 // take reports whether n bytes are left for all jobs, and takes them if so.
 func (m *memory) take(n int64) bool {
-	if m.add(n) <= m.half {
+	if m.used.Add(n) <= m.half {
 		return true
 	}
-	m.add(-n)
+	m.used.Add(-n)
 	return false
 }
 

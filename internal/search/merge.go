@@ -31,10 +31,11 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	s.memory = s.budget.join(len(spans))
 	s.isUnordered = s.opts.Printer == nil || len(spans) == 1 && s.joinsRecords()
 	defer s.memory.leave()
+	heads := make([]head, len(spans))
+	defer freeJobs(heads)
 	defer streams.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	heads := make([]head, len(spans))
 	for i, r := range spans {
 		ctx, cancel := context.WithCancel(ctx)
 		stream, from := s.newStream(r), r.at.next
@@ -72,6 +73,17 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 		}
 	}
 	return nil
+}
+
+// freeJobs lets the next merge use the memory of one that has ended early.
+func freeJobs(heads []head) {
+	for i := range heads {
+		h := &heads[i]
+		if h.job != nil {
+			h.job.free()
+		}
+		h.stop()
+	}
 }
 
 // printRuns prints lines until the first head in the queue has none. It reports whether the last line was of that head. It

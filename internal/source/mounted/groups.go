@@ -1,8 +1,8 @@
 package mounted
 
 import (
-	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
-
-	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
@@ -98,28 +96,50 @@ func (m *Mount) Members(context.Context, string) (map[logstore.TopicPartition]so
 	return nil, nil
 }
 
-// CommitOffsets implements source.GroupAdmin. Each offset is a commit of its own. After an error, it begins no more.
-func (m *Mount) CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
-	const atOnceInCluster = 64 // each takes round trips
+// CommitOffsets implements source.GroupAdmin.
+func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
 	dir, err := groupDir(group)
 	if err != nil {
 		return err
 	}
-	g, committing := errgroup.WithContext(ctx)
-	g.SetLimit(1)
-	if m.isCluster() {
-		g.SetLimit(atOnceInCluster)
+	const atOnce = tree.MostCommitBytes / 300 // a name has at most 260 bytes
+	for some := range slices.Chunk(source.SortedPartitions(offsets), atOnce) {
+		err := m.commitTogether(group, dir, some, offsets)
+		if errors.Is(err, logstore.ErrUnknownTopic) {
+			err = m.commitEach(dir, some, offsets)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	for _, tp := range source.SortedPartitions(offsets) {
-		g.Go(func() error {
-			if err := cmp.Or(committing.Err(), logstore.ValidateTopic(tp.Topic)); err != nil {
-				return err
-			}
-			err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
+	return nil
+}
+
+func (m *Mount) commitTogether(group, dir string, some []logstore.TopicPartition, offsets map[logstore.TopicPartition]int64) error {
+	byName := make(map[string]int64, len(some))
+	for _, tp := range some {
+		if err := logstore.ValidateTopic(tp.Topic); err != nil {
+			return err
+		}
+		byName[tp.String()] = offsets[tp]
+	}
+	line, err := json.Marshal(byName)
+	if err != nil {
+		return err
+	}
+	own := meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange}
+	return m.writeWithReason(strconv.Quote(group), string(line)+"\n", 0, filepath.Join(dir, tree.CommitFile), own)
+}
+
+// commitEach names a partition that is missing. It also works in a mount that has been running since before an upgrade.
+func (m *Mount) commitEach(dir string, some []logstore.TopicPartition, offsets map[logstore.TopicPartition]int64) error {
+	for _, tp := range some {
+		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
+		if err != nil {
 			return translate(err, tp.String(), meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange})
-		})
+		}
 	}
-	return g.Wait()
+	return nil
 }
 
 // DeleteOffsets implements source.GroupAdmin.

@@ -68,6 +68,12 @@ const Passes = "clean\tapply retention now\ncompact\tclean the logs of compacted
 // partition's file instead would ask a cluster several times for each.
 const OffsetsFile = ".offsets"
 
+// CommitFile is a hidden file beside it. Each line has offsets in the same form, which it commits together.
+const CommitFile = ".commit"
+
+// MostCommitBytes is the length of the longest line of CommitFile.
+const MostCommitBytes = 1 << 20
+
 // SetAsideFile is a hidden file at the root of a bucket's mount. It tells klogfs cat what the mirror has set aside, because the
 // user of a mount may have no access to the bucket.
 const SetAsideFile = ".set-aside"

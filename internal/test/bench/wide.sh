@@ -15,7 +15,7 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 export LC_ALL=C
 partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none}
-trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep mount mirror produce keyless write tsv restore disk}
+trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep topic mount mirror produce keyless write tsv restore disk}
 delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
 # The name of the current result, and the klogfs that is measured.
 name='' binary=''
@@ -23,6 +23,7 @@ name='' binary=''
 declare -A titles=(
 	[cat]="\`klogfs cat\`"
 	[grep]="\`klogfs cat --grep\`"
+	[topic]="\`cat topics/orders/values\`"
 	[mount]="\`cat orders-*/values\`"
 	[mirror]="\`mirror --once\`"
 	[produce]="\`klogfs produce -K\`"
@@ -128,6 +129,7 @@ append() { cat "$1" >"$cluster/topics/new/$2"; }
 klogfs_cat() { reads sorted with_peak "$binary" cat "kafka://$addr" orders; }
 klogfs_grep() { reads matches with_peak "$binary" cat --grep "$pattern" "kafka://$addr" orders; }
 klogfs_disk() { reads sorted with_peak "$binary" cat "$work/backup" orders; }
+klogfs_topic() { in_mount reads sorted cat "$cluster/topics/orders/values"; }
 klogfs_mount() { in_mount reads sorted cat_values; }
 klogfs_produce() { writes warmed "$name" with_peak "$binary" produce -z "$codec" -K $'\t' "kafka://$addr" new "$keyed"; }
 klogfs_keyless() { writes warmed "$name" with_peak "$binary" produce -z "$codec" "kafka://$addr" new "$input"; }
@@ -146,7 +148,7 @@ klogfs_mirror() {
 run_peer() {
 	name=$trip.$row.peer
 	case $row in
-	cat | mount | disk) reads sorted consume ;;
+	cat | topic | mount | disk) reads sorted consume ;;
 	grep) reads matches consume_matches ;;
 	keyless | write) writes warmed "$name" franz_go new produce "$codec" <"$input" ;;
 	produce | tsv | restore) writes warmed "$name" franz_go new keyed "$codec" <"$keyed" ;;
