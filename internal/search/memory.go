@@ -33,6 +33,9 @@ func NewBudget(bytes int64) *Budget {
 	return &Budget{half: bytes / 2, allAhead: min(aheadPerCore*int64(runtime.GOMAXPROCS(0)), bytes/4)}
 }
 
+// Merges returns how many merges run.
+func (b *Budget) Merges() int64 { return b.merges.Load() }
+
 // memory is what one merge has of a Budget.
 type memory struct {
 	*Budget

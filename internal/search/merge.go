@@ -19,8 +19,8 @@ type head struct {
 	sum    byte
 	job    *job
 	s      *stream
-	// put is that of its position.
-	put func(lines []byte, next int64) error
+	// index is that of its span.
+	index int
 	// cancel ends the stream.
 	cancel context.CancelFunc
 }
@@ -39,7 +39,7 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	for i, r := range spans {
 		ctx, cancel := context.WithCancel(ctx)
 		stream, from := s.newStream(r), r.at.next
-		heads[i] = head{s: stream, put: r.at.put, cancel: cancel}
+		heads[i] = head{s: stream, index: i, cancel: cancel}
 		streams.Go(func() { stream.run(ctx, from) })
 	}
 	var waiting queue
@@ -103,10 +103,10 @@ func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ erro
 			more = mayJoin && len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
 		}
 		var err error
-		if h.put == nil {
+		if s.put == nil {
 			err = s.out.write(h.text[start:h.printed])
 		} else {
-			err = h.put(h.text[start:h.printed], next)
+			err = s.put(waiting[0].stream, h.text[start:h.printed], next)
 		}
 		if err != nil || len(h.runs) == 0 || s.isComplete() {
 			return true, err
@@ -120,13 +120,16 @@ func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ erro
 // prefetch loads the next lines into the processor's cache together. It can't foresee the reads of dozens of texts, and
 // would wait for each line.
 func (h *head) prefetch() {
-	const cacheLine, ahead = 64, 1024
+	const cacheLine, ahead, runsAhead = 64, 1024, 12
 	if h.runs[0].end <= h.cached {
 		return
 	}
 	h.cached = min(h.printed+ahead, len(h.text))
 	for i := h.printed; i < h.cached; i += cacheLine {
 		h.sum += h.text[i]
+	}
+	for i := 0; i < min(len(h.runs), runsAhead); i += cacheLine / runSize {
+		h.sum += byte(h.runs[i].end)
 	}
 }
 
@@ -201,15 +204,15 @@ func (h *head) endLines() error {
 	if h.s.opts.Limit > 0 { // the output may end before the next record of this partition
 		return nil
 	}
-	return h.s.pass(h.s.at, h.job.next)
+	return h.s.pass(h.index, h.job.next)
 }
 
-// pass notes that a partition has no more lines below an offset.
-func (s *Search) pass(at *position, next int64) error {
-	if at.put == nil {
+// pass notes that the span with an index has no more lines below an offset.
+func (s *Search) pass(index int, next int64) error {
+	if s.put == nil {
 		return nil
 	}
 	s.out.mu.Lock()
 	defer s.out.mu.Unlock()
-	return at.put(nil, next)
+	return s.put(index, nil, next)
 }

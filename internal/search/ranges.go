@@ -34,10 +34,15 @@ func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, 
 	s := newSearch(m.Info, opts, m.Budget)
 	s.out = newOutput(io.Discard)
 	s.isStrict = true
-	spans := make([]span, len(ranges))
+	var spans []span
+	var indexes []int
 	for i, r := range ranges {
-		at := &position{next: r.From, put: func(lines []byte, next int64) error { return put(i, lines, next) }}
-		spans[i] = span{State: source.State{Reader: r.Log, TopicPartition: r.Format.TopicPartition, End: r.To}, at: at, format: r.Format}
+		if r.From < r.To {
+			log := source.State{Reader: r.Log, TopicPartition: r.Format.TopicPartition, End: r.To}
+			spans = append(spans, span{State: log, at: &position{next: r.From}, format: r.Format})
+			indexes = append(indexes, i)
+		}
 	}
-	return s.print(ctx, withoutEmpty(spans))
+	s.put = func(span int, lines []byte, next int64) error { return put(indexes[span], lines, next) }
+	return s.print(ctx, spans)
 }

@@ -37,9 +37,8 @@ type position struct {
 	reported   string
 	awaySince  time.Time
 	formatters format.Formatters
-	// put, unless it is nil, takes the lines in place of the output. They end the selected records below the offset next. The caller
-	// must hold the lock of the output.
-	put func(lines []byte, next int64) error
+	// advance is the result of Tracker.Track, or nil.
+	advance func(size int, next int64)
 }
 
 const unknown = -1

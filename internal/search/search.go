@@ -80,6 +80,9 @@ type Search struct {
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
 	memory      *memory
 	isUnordered bool
+	// put, unless it is nil, takes the lines of the span with an index in place of the output. They end its selected records below the
+	// offset next. The caller must hold the lock of the output.
+	put func(index int, lines []byte, next int64) error
 
 	// These belong to the goroutine of Run.
 	out        *output

@@ -29,13 +29,15 @@ func (s *Search) printTracked(ctx context.Context, parts []source.State, spans [
 	if err := s.track(ctx, parts); err != nil {
 		return err
 	}
+	s.put = func(index int, lines []byte, next int64) error {
+		spans[index].at.advance(len(lines), next)
+		return s.out.write(lines)
+	}
 	if err := s.print(ctx, spans); err != nil || s.isComplete() {
 		return err
 	}
 	for _, r := range spans {
-		if err := s.pass(r.at, r.at.next); err != nil {
-			return err
-		}
+		r.at.advance(0, r.at.next)
 	}
 	return nil
 }
@@ -59,11 +61,7 @@ func (s *Search) track(ctx context.Context, parts []source.State) error {
 		at.next = max(at.next, 0)
 		s.tracked[p.TopicPartition] = at
 		starts[p.TopicPartition] = max(at.next, at.from)
-		advance := s.tracker().Track(p.TopicPartition)
-		at.put = func(lines []byte, next int64) error {
-			advance(len(lines), next)
-			return s.out.write(lines)
-		}
+		at.advance = s.tracker().Track(p.TopicPartition)
 	}
 	if len(starts) == 0 {
 		return nil
@@ -75,7 +73,7 @@ func (s *Search) track(ctx context.Context, parts []source.State) error {
 func (s *Search) stopAtTruncation(tp logstore.TopicPartition, at *position, end int64) {
 	s.truncated = fmt.Errorf("%s has lost offsets %d to %d, which group %q has read, as after a restore or an unclean election: "+
 		"run the command again to read the records that replace them", tp, end, at.next-1, s.opts.Group.Name)
-	_ = s.pass(at, end) // Run returns an error of the output
+	at.advance(0, end)
 }
 
 // deletedError tells that the offsets from first to last are gone.

@@ -12,8 +12,8 @@ type WholeTopics struct {
 	// Bounds returns the logs that a topic has now, sorted by number, or an error if one of them can't be read. Unless isOpening is
 	// set, it may show a new partition or log start offset a little later, and may leave out Bytes.
 	Bounds func(ctx context.Context, topic string, isOpening bool) ([]Bounds, error)
-	// NewReader returns a reader that has fetched nothing yet. It asks no cluster.
-	NewReader func(p Partition) Reader
+	// NewReader returns a reader that has fetched nothing yet. It asks no cluster. caches tells whether it adds to the cache.
+	NewReader func(p Partition, caches bool) Reader
 	// Offsets returns a range of offsets with all records that the partition's own text has for a selection of times.
 	Offsets func(ctx context.Context, log Bounds, f logstore.Format, only logstore.Selection) (from, to int64, err error)
 	// Size returns the length of that text up to log.End.

@@ -50,7 +50,7 @@ func (x *index) add(m made) {
 	if len(m.text) == 0 {
 		return
 	}
-	p := piece{pos: x.end, size: len(m.text), sum: m.sum, round: at.round}
+	p := piece{pos: x.end, size: len(m.text), sum: checksum(m.text), round: at.round}
 	isFirst := len(x.pieces) == 0 || x.pieces[len(x.pieces)-1].round != at.round
 	if isFirst || p.pos-x.marked >= max(x.spacing, leastSpacing) {
 		p.mark = &at

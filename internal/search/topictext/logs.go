@@ -167,11 +167,12 @@ func (t *Text) ranges(ctx context.Context, from, to offsets) ([]search.Range, er
 	}
 	all := make([]search.Range, len(to))
 	isEmpty := true
+	isOnce := t.index.end == 0 && !t.size.isTold // most programs that need no size read straight through, and caching takes time
 	for i := range all {
 		l := &t.logs[i]
 		all[i] = search.Range{Format: l.format, From: max(from.of(i), l.from), To: min(to[i], l.to)}
 		if all[i].From < all[i].To {
-			all[i].Log = t.all.Source.NewReader(l.Partition)
+			all[i].Log = t.all.Source.NewReader(l.Partition, !isOnce)
 			isEmpty = false
 		}
 	}

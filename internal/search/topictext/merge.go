@@ -16,11 +16,13 @@ import (
 const (
 	// The first piece of a merge is small, so that head needn't wait. Each further one is twice as large, up to mostPiece.
 	firstPiece, mostPiece = 32 << 10, 512 << 10
-	// idleTime is the pause of a reader after which its merge stops, and frees its memory.
-	idleTime = 2 * time.Second
+	// A merge stops and frees its memory if its reader pauses for longPause, or for shortPause while other merges run.
+	shortPause, longPause = time.Second, 30 * time.Second
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func checksum(text []byte) uint32 { return crc32.Checksum(text, castagnoli) }
 
 // errChanged is returned if a position no longer means what it has meant.
 var errChanged = fmt.Errorf("records were removed while the file was open, so its text has shifted: open it again: %w", syscall.ESTALE)
@@ -42,7 +44,6 @@ type merge struct {
 // made is the text of a piece. For a new piece, next has the offsets after it.
 type made struct {
 	text []byte
-	sum  uint32
 	next offsets
 }
 
@@ -75,19 +76,24 @@ func (t *Text) stopWhenIdle() {
 	if t.merge == nil {
 		return
 	}
-	if t.idle != nil {
-		t.idle.Reset(idleTime)
+	t.lastRead = time.Now()
+	if t.idle == nil {
+		t.idle = time.AfterFunc(shortPause, t.checkIdle)
+	}
+}
+
+func (t *Text) checkIdle() {
+	t.turn <- struct{}{}
+	defer t.unlock()
+	pause := time.Since(t.lastRead)
+	if pause >= longPause || pause >= shortPause && t.all.budget.Merges() > 1 {
+		t.stopMerge()
+	}
+	if t.merge == nil {
+		t.idle = nil
 		return
 	}
-	t.idle = time.AfterFunc(idleTime, func() {
-		select {
-		case t.turn <- struct{}{}:
-			t.stopMerge()
-			t.unlock()
-		default: // another call is in progress
-			t.idle.Reset(idleTime)
-		}
-	})
+	t.idle.Reset(shortPause)
 }
 
 func (m *merge) send(ctx context.Context, piece made) error {
@@ -125,7 +131,7 @@ func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []sea
 	var text []byte
 	size := firstPiece
 	send := func() error {
-		piece := made{text, crc32.Checksum(text, castagnoli), slices.Clone(next)}
+		piece := made{text, slices.Clone(next)}
 		size = min(2*size, mostPiece)
 		text = nil
 		return m.send(ctx, piece)
@@ -157,7 +163,7 @@ func (m *merge) makeAgain(ctx context.Context, merger *search.Merger, ranges []s
 			rest := pieces[0].size - len(text)
 			text = append(text, lines[:rest]...)
 			lines = lines[rest:]
-			if crc32.Checksum(text, castagnoli) != pieces[0].sum {
+			if checksum(text) != pieces[0].sum {
 				return errChanged
 			}
 			if err := m.send(ctx, made{text: text}); err != nil {

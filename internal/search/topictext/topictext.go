@@ -66,9 +66,10 @@ type Text struct {
 	firstLook *look
 	size      size
 	index     index
-	// merge is nil unless one runs. idle stops it when the reader pauses.
-	merge *merge
-	idle  *time.Timer
+	// merge is nil unless one runs. idle stops it if lastRead is long ago.
+	merge    *merge
+	idle     *time.Timer
+	lastRead time.Time
 	// current is the piece in which the last read has ended, or nil. It must outlast the cache: if records were removed meanwhile,
 	// it couldn't be merged again.
 	current *buffer

@@ -59,13 +59,13 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, isOpening b
 	return source.Bounds{Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation}, err
 }
 
-func newReader(p source.Partition) source.Reader { return dirLog{p.(localPartition).Files()} }
+func newReader(p source.Partition, _ bool) source.Reader { return dirLog{p.(localPartition).Files()} }
 
 func offsetsOf(ctx context.Context, log source.Bounds, _ logstore.Format, only logstore.Selection) (from, to int64, err error) {
 	if only.Since < 0 {
 		return log.Start, only.To, nil
 	}
-	from, err = newReader(log.Partition).OffsetForTime(ctx, only.Since)
+	from, err = newReader(log.Partition, false).OffsetForTime(ctx, only.Since)
 	switch {
 	case errors.Is(err, logstore.ErrNoRecord):
 		return log.End, only.To, nil

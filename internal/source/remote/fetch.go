@@ -48,6 +48,11 @@ func (p *Partition) mayBeCompacted(fetched time.Time) bool {
 // read returns an extent that has an offset, from the cache or with about maxBytes from the leader. At the end of the log,
 // its next offset is the one that was asked for.
 func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (extent, error) {
+	return p.readMaybeCaching(ctx, offset, maxBytes, false)
+}
+
+// readMaybeCaching is like read. With skipsCache, it doesn't add what it fetches to the cache.
+func (p *Partition) readMaybeCaching(ctx context.Context, offset int64, maxBytes int, skipsCache bool) (extent, error) {
 	if err := p.checkExists(); err != nil {
 		return extent{}, err
 	}
@@ -58,6 +63,10 @@ func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (exten
 		if c, ok := p.s.cache.get(found); ok && c.isIntact() {
 			return c, nil
 		}
+	}
+	if skipsCache {
+		c, _, err := p.fetchUncached(ctx, offset, maxBytes, p.modeAt(offset))
+		return c, err
 	}
 	return p.fetch(ctx, offset, maxBytes, p.modeAt(offset))
 }

@@ -40,6 +40,8 @@ type fetchAhead struct {
 	p *Partition
 	// isRaw is set if the reader decodes nothing ahead. That leaves it more memory for fetches.
 	isRaw bool
+	// skipsCache is set if the extents aren't added to the cache.
+	skipsCache bool
 	// parts are in the order of their offsets. truncation was the last one when they began.
 	parts      []*prefetch
 	truncation *partition.Truncation
@@ -180,13 +182,13 @@ func (a *fetchAhead) fetchNext(ctx context.Context, from int64, bytes int) {
 	part := &prefetch{from: from, next: from, cancel: cancel, hurry: hurry, done: make(chan struct{})}
 	a.parts = append(a.parts, part)
 	a.truncation = log.truncation
-	go func(p *Partition) {
+	go func(p *Partition, skipsCache bool) {
 		defer close(part.done)
 		if p.s.nextRoom.Acquire(waiting, int64(bytes)) == nil {
 			context.AfterFunc(ctx, func() { p.s.nextRoom.Release(int64(bytes)) })
 		}
-		part.extent, part.err = p.readInWindow(ctx, from, bytes)
-	}(a.p)
+		part.extent, part.err = p.readInWindow(ctx, from, bytes, skipsCache)
+	}(a.p, a.skipsCache)
 }
 
 // begin fetches a part from an offset on, and inserts it at an index. It returns false if there is no memory for it.
@@ -201,10 +203,10 @@ func (a *fetchAhead) begin(i int, part *prefetch, offset int64) bool {
 	ctx, cancel := context.WithCancel(a.p.s.ctx)
 	part.cancel = cancel
 	part.done = make(chan struct{})
-	go func(p *Partition) {
+	go func(p *Partition, skipsCache bool) {
 		defer close(part.done)
-		part.extent, part.err = p.read(ctx, offset, int(part.bytes))
-	}(a.p)
+		part.extent, part.err = p.readMaybeCaching(ctx, offset, int(part.bytes), skipsCache)
+	}(a.p, a.skipsCache)
 	a.parts = slices.Insert(a.parts, i, part)
 	a.bytes += part.bytes
 	return true

@@ -19,6 +19,8 @@ import (
 // other partitions are read at the same time, it does so only if it is asked to.
 type fetcher struct {
 	p *Partition
+	// skipsCache is that of its fetchAhead.
+	skipsCache bool
 
 	// mu is held by the call that goes on. It guards the fields below.
 	mu sync.Mutex
@@ -61,7 +63,7 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 	defer f.mu.Unlock()
 	if log := f.p.state(); log.truncation != f.truncation || offset < log.start || offset > f.rest.from {
 		f.free()
-		f.ahead, f.truncation = fetchAhead{p: f.p, isRaw: true}, log.truncation
+		f.ahead, f.truncation = fetchAhead{p: f.p, isRaw: true, skipsCache: f.skipsCache}, log.truncation
 	}
 	if !f.rest.has(offset) {
 		c, err = f.nextExtent(ctx, offset, maxBytes)
@@ -90,7 +92,7 @@ func (f *fetcher) nextExtent(ctx context.Context, offset int64, maxBytes int) (e
 	f.share.add(&f.p.s.searchedBytes, 0)
 	c, err := f.ahead.take(ctx, offset, f.aheadTo())
 	if err == nil && !c.has(offset) {
-		c, err = f.p.readInWindow(ctx, offset, f.ownSize(offset, maxBytes))
+		c, err = f.p.readInWindow(ctx, offset, f.ownSize(offset, maxBytes), f.skipsCache)
 	}
 	if err != nil || !c.has(offset) {
 		return c, err

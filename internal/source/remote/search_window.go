@@ -36,8 +36,8 @@ func newSearchWindow() *searchWindow {
 	return &searchWindow{turn: semaphore.NewWeighted(1), room: semaphore.NewWeighted(wholeWindow)}
 }
 
-// readInWindow is like read, but first waits for room in the window.
-func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int) (extent, error) {
+// readInWindow is like readMaybeCaching, but first waits for room in the window.
+func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int, skipsCache bool) (extent, error) {
 	w := p.s.searchWindow
 	weight, err := w.acquire(ctx, maxBytes)
 	if err != nil {
@@ -45,7 +45,7 @@ func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int
 	}
 	defer w.room.Release(weight)
 	begun := time.Now()
-	c, err := p.read(ctx, offset, maxBytes)
+	c, err := p.readMaybeCaching(ctx, offset, maxBytes, skipsCache)
 	w.note(c.size, time.Since(begun))
 	return c, err
 }

@@ -65,11 +65,13 @@ func (t *Topic) askBounds(ctx context.Context, parts []*Partition, refreshes boo
 	return nil
 }
 
-func (s *Store) newReader(of source.Partition) source.Reader {
+func (s *Store) newReader(of source.Partition, caches bool) source.Reader {
 	p := of.(*Partition)
 	log := p.state()
 	end := tree.End{TopicID: p.topic.incarnation, Partition: p.tp.Partition, Start: log.start, Offset: log.end, Truncations: log.truncations}
-	return fetched.NewCatalog(nil, s.budget).State(p.tp.Topic, end, s.newFetcher(p)).Reader
+	f := s.newFetcher(p)
+	f.skipsCache = !caches
+	return fetched.NewCatalog(nil, s.budget).State(p.tp.Topic, end, f).Reader
 }
 
 // indexOf returns the index of a partition's own text.
