@@ -39,6 +39,9 @@ var readmeExamples = []struct {
 	{reads, `cat orders-0/follow                     wait for new records and print only these`},
 	{reads, `head -1 orders-0/records.jsonl          read the first record as JSON; the file has all records`},
 	{reads, `cat orders-0/decoded.jsonl              read all values as JSON, also Avro and Protobuf`},
+	{reads, `cat topics/orders/values                read all partitions of a topic, in the order of time`},
+	{reads, `cat topics/orders/time/-15m..           read the last 15 minutes of all partitions`},
+	{reads, `cat topics/orders/follow                wait for new records in all partitions`},
 	{reads, `klogfs cat --grep tea . orders          search all partitions of a topic, in the order of time`},
 	{logDirs, `ls -l orders-0/segments/                list the segment files, as they are on disk`},
 	{logDirs, `cat topics/users/keys/42                read the newest value of a key in a compacted topic`},
@@ -62,6 +65,12 @@ value, the whole record and its key. offset/earliest and offset/latest are the
 first and the last record. Times look like time/2026-12-17T14:00, time/14:00 or
 time/-15m, or as date -Is prints them. You can leave out either end of a range,
 and add .jsonl or .tsv to get whole records, or .decoded.jsonl for decoded values.
+
+topics/<topic>/ has values, records.jsonl, records.tsv, decoded.jsonl, ranges in
+time/, follow, follow.jsonl and follow.decoded.jsonl, but ls hides them. tail reads
+all of such a view first, so for a large topic use follow or tail -f time/-5m..
+A log shipper starts over whenever a topic's view grows. Feed it from
+klogfs cat --follow --group GROUP --commit instead.
 `
 
 const readmeCluster = `

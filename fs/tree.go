@@ -38,6 +38,10 @@ func Tree() []Part {
 			file("<p>/time/<t>", "A link to the first record at or after a time: `2026-12-17T14:00`, `14:00`, `-15m`, or what `date -Is` prints."),
 			file("<p>/offset/<a>..<b> <p>/time/<t1>..<t2>",
 				"The records from the first offset or time up to, but not including, the second. You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`."),
+			file("topics/<topic>/values topics/<topic>/records.jsonl topics/<topic>/records.tsv topics/<topic>/decoded.jsonl topics/<topic>/time/<t1>..<t2>",
+				"The same views for all partitions, in the order of time, as `klogfs cat` prints them. `ls` hides them."),
+			file("topics/<topic>/follow topics/<topic>/follow.jsonl topics/<topic>/follow.decoded.jsonl",
+				"The new records of all partitions, also of those that are added later. `ls` hides them."),
 			file("<p>/schema/<id> <p>/schema/<subject>.latest", "A schema with its references, or a subject's latest ID, as JSON. `ls` hides them."),
 		}},
 		{"Writing", []File{

@@ -27,11 +27,16 @@ func checkCommitFlag(c *cli.Context) error {
 }
 
 // withCatSource opens the source of cat, calls an action, and closes the source.
-func withCatSource(c *cli.Context, from open.Address, opts source.Options, action func(source.Source) error) error {
-	if c.Bool("commit") {
-		return withCommittingSource(c, from, opts, action)
+func withCatSource(c *cli.Context, from open.Address, opts source.Options, action func(source.Source) error) (err error) {
+	var in source.Source
+	switch {
+	case !c.Bool("commit"):
+		in, err = openToRead(c, from, opts)
+	case from.Mount != "" || from.Cluster != "":
+		in, err = openSource(c, from, opts, hint)
+	default:
+		return withLockedStore(c, from, opts, action)
 	}
-	in, err := openToRead(c, from, opts)
 	if err != nil {
 		return err
 	}
@@ -39,13 +44,16 @@ func withCatSource(c *cli.Context, from open.Address, opts source.Options, actio
 	return action(in)
 }
 
-func withCommittingSource(c *cli.Context, from open.Address, opts source.Options, action func(source.Source) error) error {
-	if from.LogDirs != nil && opts.Follow {
-		return usage("--commit locks the store %s, so --follow would get no new records: mount it with klogfs mount, and give the mount point", from)
-	}
+// withLockedStore is like withCatSource, for log directories that take commits.
+func withLockedStore(c *cli.Context, from open.Address, opts source.Options, action func(source.Source) error) error {
 	opts.MustExist = true
 	opts.Topics = nil // a store that is written must know all its topics
-	return withSource(c, from, opts, action)
+	return withSource(c, from, opts, func(in source.Source) error {
+		if opts.Follow {
+			return usage("--commit locks the store %s, so --follow would get no new records: mount it with klogfs mount, and give the mount point", from)
+		}
+		return action(in)
+	})
 }
 
 // untilSignal makes a signal end the context of a cat that commits, which then has work left.

@@ -20,6 +20,8 @@ import (
 var (
 	// The address of views is a directory with a mount for each isolation level.
 	views = &reader{name: "views", read: eachPart(readView), filtersByTime: true}
+	// topicViews has the same address. It reads whole topics, and leaves offsets and groups to the partitions' views.
+	topicViews = &reader{name: "topic-views", read: readTopicViews, filtersByTime: true, lacksGroups: true}
 	// The address of cat is its source.
 	cat = &reader{name: "cat", read: readWithCat, filtersByTime: true, lacksGroups: true}
 )
@@ -32,6 +34,33 @@ func readView(ctx context.Context, q *request, p part, to *result) error {
 		fromTime:   fmt.Sprintf("%s/time/%d...jsonl", dir, q.Time),
 		fromGroup:  fmt.Sprintf("groups/%s/%s/unread.jsonl", q.Group, dir),
 	}[q.From]
+	results := make([]result, 1)
+	err := readFile(ctx, q, name, []part{p}, results)
+	*to = results[0]
+	return err
+}
+
+func readTopicViews(ctx context.Context, q *request) ([]result, error) {
+	name := map[string]string{fromStart: "records.jsonl", fromTime: fmt.Sprintf("time/%d...jsonl", q.Time)}[q.From]
+	if name == "" {
+		return eachPart(readView)(ctx, q)
+	}
+	results := make([]result, len(q.Parts))
+	for first := 0; first < len(q.Parts); {
+		topic := q.Parts[first].Topic
+		end := first + 1
+		for end < len(q.Parts) && q.Parts[end].Topic == topic {
+			end++
+		}
+		if err := readFile(ctx, q, filepath.Join("topics", topic, name), q.Parts[first:end], results[first:end]); err != nil {
+			return results, err
+		}
+		first = end
+	}
+	return results, nil
+}
+
+func readFile(ctx context.Context, q *request, name string, parts []part, results []result) error {
 	f, err := os.Open(filepath.Join(q.Address, q.Isolation, name))
 	if err != nil {
 		return err
@@ -41,10 +70,7 @@ func readView(ctx context.Context, q *request, p part, to *result) error {
 	if q.Follows {
 		text = tail{ctx, f}
 	}
-	results := make([]result, 1)
-	err = readLines(text, q.Follows, []part{p}, results)
-	*to = results[0]
-	return err
+	return readLines(text, q.Follows, parts, results)
 }
 
 // tail waits at the end of a file.

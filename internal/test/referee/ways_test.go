@@ -94,7 +94,7 @@ func (r *run) mount(t *testing.T, s *site) *outlet {
 		fixture.MkdirAll(t, point)
 		r.followers = append(r.followers, startKlogfs(t, "mounted on", "mount", "--read-only", "--isolation", level, s.source, point))
 	}
-	return &outlet{address: dir, readers: []*reader{views}, hasReached: func(logs []*log) error {
+	return &outlet{address: dir, readers: []*reader{views, topicViews}, hasReached: func(logs []*log) error {
 		for _, level := range levels {
 			for _, l := range logs {
 				if err := mountHasReached(filepath.Join(dir, level), l); err != nil {
