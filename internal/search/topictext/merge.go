@@ -32,13 +32,21 @@ var errDone = errors.New("no more pieces are needed")
 
 // A merge runs in the background, and makes pieces. Those that nobody has taken are not yet part of the text.
 type merge struct {
-	// pos is the position of the next piece. isNew is set if that is the end of the index.
-	pos    int64
-	isNew  bool
-	pieces chan made
+	// pos is the position of the next piece, and end that after the last one, or openEnd.
+	pos, end int64
+	pieces   chan made
 	// err is valid when pieces is closed.
 	err  error
 	stop context.CancelFunc
+}
+
+// openEnd is the end of a merge that makes new pieces.
+const openEnd = -1
+
+// leadsTo reports whether going on to an old piece is cheaper than starting at its mark, which reads a batch of each partition. It
+// accepts nil.
+func (m *merge) leadsTo(piece, mark int64) bool {
+	return m != nil && m.pos <= piece && piece < m.end && mark-m.pos <= 2*leastSpacing
 }
 
 // made is the text of a piece. For a new piece, next has the offsets after it.
@@ -52,10 +60,10 @@ func (t *Text) merger() *search.Merger {
 }
 
 // startMerge replaces the merge by one that calls run.
-func (t *Text) startMerge(pos int64, isNew bool, run func(ctx context.Context, m *merge) error) {
+func (t *Text) startMerge(pos, end int64, run func(ctx context.Context, m *merge) error) {
 	t.stopMerge()
 	ctx, stop := context.WithCancel(context.Background())
-	m := &merge{pos: pos, isNew: isNew, pieces: make(chan made, 2), stop: stop}
+	m := &merge{pos: pos, end: end, pieces: make(chan made, 2), stop: stop}
 	t.merge = m
 	go func() {
 		defer close(m.pieces)

@@ -55,7 +55,7 @@ func (t *Text) bufferAt(ctx context.Context, pos int64) (*buffer, error) {
 // newBuffer adds the next piece to the text. It returns nil if there is none.
 func (t *Text) newBuffer(ctx context.Context) (*buffer, error) {
 	for {
-		if t.merge == nil || !t.merge.isNew {
+		if t.merge == nil || t.merge.end != openEnd {
 			if isStarted, err := t.mergeOn(ctx); !isStarted {
 				return nil, err
 			}
@@ -90,7 +90,7 @@ func (t *Text) mergeOn(ctx context.Context) (bool, error) {
 		}
 		if ranges != nil {
 			merger := t.merger()
-			t.startMerge(x.end, true, func(ctx context.Context, m *merge) error { return m.makeNew(ctx, merger, ranges) })
+			t.startMerge(x.end, openEnd, func(ctx context.Context, m *merge) error { return m.makeNew(ctx, merger, ranges) })
 			return true, nil
 		}
 		t.size.correct(x.end, x.next.ends)
@@ -111,10 +111,7 @@ func (t *Text) oldBuffer(ctx context.Context, pos int64) (*buffer, error) {
 		return b, nil
 	}
 	first := t.index.markBefore(i)
-	m := t.merge
-	// Starting a merge reads a batch of each partition, so going on is cheaper unless that passes several marks.
-	isNear := m != nil && !m.isNew && m.pos <= wanted && m.pos+2*leastSpacing >= t.index.pieces[first].pos
-	isJump := !isNear || t.index.find(m.pos) < 0 || t.index.pieces[t.index.find(m.pos)].round != t.index.pieces[i].round
+	isJump := !t.merge.leadsTo(wanted, t.index.pieces[first].pos)
 	if isJump {
 		if err := t.mergeAgain(ctx, first); err != nil {
 			return nil, err
@@ -143,7 +140,8 @@ func (t *Text) mergeAgain(ctx context.Context, first int) error {
 		return err
 	}
 	merger := t.merger()
-	t.startMerge(pieces[0].pos, false, func(ctx context.Context, m *merge) error { return m.makeAgain(ctx, merger, ranges, pieces) })
+	last := pieces[len(pieces)-1]
+	t.startMerge(pieces[0].pos, last.pos+int64(last.size), func(ctx context.Context, m *merge) error { return m.makeAgain(ctx, merger, ranges, pieces) })
 	return nil
 }
 

@@ -19,7 +19,7 @@ const readerTools = "cat tail head"
 // $TOOLS has the directories with the cat and tail of busybox and uutils.
 func TestReaders(t *testing.T) {
 	fixture.Long(t)
-	require(t, "/dev/fuse", "root", "bash", "python3", "kcat")
+	require(t, "/dev/fuse", "root", "bash", "python3", "kcat", "duckdb", "rg", "rsync")
 	tools := toolPath(t, "busybox", readerTools) + toolPath(t, "uutils", "")
 	for _, kind := range []string{"store", "cluster", "disk"} {
 		t.Run(kind, func(t *testing.T) {
