@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
@@ -89,6 +90,8 @@ type Mount struct {
 	openViews  openViews
 	// topicTexts is nil if the store can't show whole topics.
 	topicTexts *topictext.Texts
+	// justMeasured has a *topictext.Text for a viewBy.
+	justMeasured sync.Map
 	// hasPassthrough is set if the kernel offers passthrough, and this process may use it.
 	hasPassthrough bool
 	// noPassthrough holds the log directories whose files the kernel can't read without klogfs,

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"slices"
 	"syscall"
+	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -13,6 +14,7 @@ import (
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/search/topictext"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -58,7 +60,7 @@ func (n *topicViewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle
 		case <-waiting.Done():
 			return waiting.Err()
 		}
-		r, err := n.openText(waiting)
+		r, err := n.openText(waiting, kernel.Thread(ctx))
 		if err == nil {
 			h = n.opened(ctx, r)
 		}
@@ -70,49 +72,93 @@ func (n *topicViewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
 
-func (n *topicViewNode) openText(ctx context.Context) (*topictext.Reader, error) {
-	if shared := textOf(n.reader()); shared != nil {
-		if r, err := shared.Open(ctx); !errors.Is(err, fs.ErrClosed) { // it may have been closed since
+func (n *topicViewNode) openText(ctx context.Context, thread caller.ID) (*topictext.Reader, error) {
+	text := textOf(n.reader())
+	if measured, ok := n.m.justMeasured.LoadAndDelete(n.by(thread)); ok && text == nil {
+		text = measured.(*topictext.Text)
+	}
+	if text != nil {
+		if r, err := text.Open(ctx); !errors.Is(err, fs.ErrClosed) { // it may have been closed since
 			return r, err
 		}
 	}
 	return n.newText().Open(ctx)
 }
 
+// A program may ask for the size by name, before or after it opens the file. Its lookup has another node, but it must get the size
+// of the same text: that of another one could end within a line.
+
+// viewBy is a view of a topic that a thread uses.
+type viewBy struct {
+	thread caller.ID
+	path   string
+	topic  uint32
+}
+
+func (n *topicViewNode) by(thread caller.ID) viewBy { return viewBy{thread, n.name, n.p.ID()} }
+
+// keepForNextOpen gives a text to the thread if that opens the view right now.
+func (n *topicViewNode) keepForNextOpen(thread caller.ID, text *topictext.Text) {
+	n.m.justMeasured.Store(n.by(thread), text)
+	time.AfterFunc(sameCall, func() { n.m.justMeasured.CompareAndDelete(n.by(thread), text) })
+}
+
+// openInProcess returns the text that the process of a thread has open under the view's name, or nil.
+func (n *topicViewNode) openInProcess(thread caller.ID) *topictext.Text {
+	open := n.m.openViews.like(&n.viewNode)
+	if len(open) == 0 || !thread.IsVisible() {
+		return nil
+	}
+	process := thread.Process()
+	for _, h := range slices.Backward(open) {
+		if h.opener.Process() == process && h.n.isOpenIn(thread) { // RELEASE comes after close(2) has returned
+			return textOf(h.r)
+		}
+	}
+	return nil
+}
+
 // Getattr returns the attributes, with the size and the inode number that suit the caller.
 func (n *topicViewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	thread := kernel.Thread(ctx)
-	program := thread.Program()
-	text, isOpen := n.textFor(thread)
-	size, err := n.sizeOf(ctx, program, text, isOpen)
-	if errors.Is(err, fs.ErrClosed) {
-		text = n.newText()
-		size, err = n.sizeOf(ctx, program, text, false)
-	}
-	if err == nil {
-		err = n.renumber(ctx, program, text)
-	}
-	errno := n.attr(ctx, &out.Attr, size, err)
-	setTime(&out.Attr, text.ModTime())
-	return errno
-}
-
-// textFor returns the text whose size a thread asks for, and whether the thread has it open.
-//
-// Programs such as DuckDB use stat in place of fstat. The size of another text could end within a line of theirs.
-func (n *topicViewNode) textFor(thread caller.ID) (_ *topictext.Text, isOpen bool) {
+	err := fs.ErrClosed
 	if text := textOf(n.reader()); text != nil {
-		return text, n.isOpenIn(thread)
+		err = n.stat(ctx, text, text, &out.Attr)
+	} else if text := n.openInProcess(thread); text != nil {
+		err = n.stat(ctx, text, currentNumbering{text}, &out.Attr)
 	}
-	if open := n.m.openViews.like(&n.viewNode); len(open) > 0 && thread.IsVisible() {
-		process := thread.Process()
-		for _, h := range slices.Backward(open) {
-			if h.opener.Process() == process {
-				return textOf(h.r), true
-			}
+	if errors.Is(err, fs.ErrClosed) { // no file is open, or it was closed since
+		text := n.newText()
+		err = n.stat(ctx, text, text, &out.Attr)
+		if err == nil && n.isExact.Load() && thread != 0 {
+			n.keepForNextOpen(thread, text)
 		}
 	}
-	return n.newText(), false
+	return n.m.errno("stat view", n.p.Name(), err)
+}
+
+// currentNumbering is that of a name while a text is open. It changes when the text grows, because the next open gets another order.
+type currentNumbering struct{ *topictext.Text }
+
+// Numbering implements source.NumberedText.
+func (c currentNumbering) Numbering(ctx context.Context) (uint64, error) {
+	return c.CurrentNumbering(ctx)
+}
+
+// stat fills in the attributes of a text.
+func (n *topicViewNode) stat(request context.Context, text *topictext.Text, numbered source.NumberedText, a *fuse.Attr) error {
+	thread := kernel.Thread(request)
+	program := thread.Program()
+	size, err := n.sizeOf(request, program, text, n.reader() != nil && n.isOpenIn(thread))
+	if err == nil {
+		err = n.renumber(request, program, numbered)
+	}
+	if err != nil {
+		return err
+	}
+	_ = n.attr(request, a, size, nil) // it fails only with an error
+	setTime(a, text.ModTime())
+	return nil
 }
 
 // sizeOf returns the size of a text for a program. It is like sizeFor, but no position can count from the end of an estimate.
@@ -128,7 +174,8 @@ func (n *topicViewNode) sizeOf(request context.Context, program caller.Program, 
 		program.Use = caller.Unknown
 	}
 	use, err := n.useOf(request, program, nil)
-	most := n.m.limitFor(use, isOpen)
+	// No indexer finds a hidden file, so a name has the limit of an open file. Programs such as DuckDB need the size by name.
+	most := n.m.limitFor(use, true)
 	switch {
 	case err != nil, use == caller.Streams:
 		return estimate, err
@@ -144,7 +191,7 @@ func (n *topicViewNode) sizeOf(request context.Context, program caller.Program, 
 		return announced{bytes: bytes, exact: true}, err
 	case use == caller.Lists:
 		return estimate, nil
-	case program.Name != "" && (!isOpen || n.reader() == nil): // it has asked by name, so no read can fail instead
+	case program.Name != "" && !isOpen: // it has asked by name, so no read can fail instead
 		return announced{}, topictext.ErrTooLarge
 	}
 	// Most programs ask for the size when they open a file, and then read it straight through.

@@ -68,7 +68,7 @@ and add .jsonl or .tsv to get whole records, or .decoded.jsonl for decoded value
 
 topics/<topic>/ has values, records.jsonl, records.tsv, decoded.jsonl, ranges in
 time/, follow, follow.jsonl and follow.decoded.jsonl, but ls hides them. tail reads
-all of such a view first, so for a large topic use follow or tail -f time/-5m..
+all of such a view first, so for a large topic use cat follow or tail -f time/-5m..
 A log shipper starts over whenever a topic's view grows. Feed it from
 klogfs cat --follow --group GROUP --commit instead.
 `

@@ -15,6 +15,9 @@ import (
 // sizesTakeRoundTrips reports whether the source must ask a cluster for each size.
 func (m *Mount) sizesTakeRoundTrips() bool { return m.can.ListedSize != nil }
 
+// sameCall is how long a size is kept for an open. A descriptor with O_PATH can be opened much later.
+const sameCall = 100 * time.Millisecond
+
 // keepForOpen lets the file that is opened next go on with the text of a size.
 func (n *viewNode) keepForOpen(size announced) {
 	if text, ok := size.text.(source.Text); ok && n.m.info.Slow() {
@@ -24,7 +27,6 @@ func (n *viewNode) keepForOpen(size announced) {
 
 // openFirst opens the view while it has no open file.
 func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
-	const sameCall = 100 * time.Millisecond // a descriptor with O_PATH can be opened much later
 	if text := n.lookedUp.Swap(nil); text != nil && time.Since(text.at) < sameCall {
 		return n.opened(request, text.Open()), nil
 	}

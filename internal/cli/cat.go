@@ -89,9 +89,7 @@ func catOutputFlags() []cli.Flag {
 }
 
 func catAction(c *cli.Context) error {
-	defer untilSignal(c)()
-	found, err := cat(c)
-	isEnd, err := explainSignal(c, err)
+	found, isEnd, err := catUntilSignal(c)
 	switch {
 	case isEnd:
 		return nil

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync/atomic"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/daemon"
 	"klogfs/internal/search"
 	"klogfs/internal/search/commit"
@@ -56,24 +59,32 @@ func withLockedStore(c *cli.Context, from open.Address, opts source.Options, act
 	})
 }
 
-// untilSignal makes a signal end the context of a cat that commits, which then has work left.
-func untilSignal(c *cli.Context) (stop func()) {
+// catUntilSignal is like cat. With --commit, a signal leaves time for the last commit. That is how a follower ends, so then isEnd is set.
+func catUntilSignal(c *cli.Context) (found int64, isEnd bool, _ error) {
 	if !c.Bool("commit") {
-		return func() {}
+		found, err := cat(c)
+		return found, false, err
 	}
-	c.Context, stop = daemon.UntilSignal(c.Context)
-	return stop
-}
-
-// explainSignal returns the result of a cat that a signal may have ended. That is how a follower ends.
-func explainSignal(c *cli.Context, err error) (isEnd bool, _ error) {
+	ctx, stop := daemon.UntilSignal(c.Context)
+	defer stop()
+	c.Context = ctx
+	var printed atomic.Int64
+	var hasEnded atomic.Bool
+	err := timelimit.Abandon(ctx, commit.SignalTime()+time.Second, func() error {
+		defer hasEnded.Store(true)
+		found, err := cat(c)
+		printed.Store(found)
+		return err
+	})
 	switch {
-	case !errors.Is(err, context.Canceled) || c.Context.Err() == nil:
-		return false, err
+	case !errors.Is(err, context.Canceled) || ctx.Err() == nil:
+		return printed.Load(), false, err
+	case !hasEnded.Load():
+		return 0, false, errors.New("interrupted while the source or the output didn't answer: the next run may repeat the last records")
 	case c.Bool("follow"):
-		return true, nil
+		return 0, true, nil
 	}
-	return false, errors.New("interrupted: run the command again to read the rest")
+	return 0, false, errors.New("interrupted: run the command again to read the rest")
 }
 
 // runCommitting calls a function that searches, and commits what that delivers.
@@ -82,5 +93,8 @@ func runCommitting(ctx context.Context, in source.Source, opts search.Options, o
 	if !ok {
 		return errors.New("--commit needs a file, a pipe or a terminal as standard output")
 	}
-	return commit.Run(ctx, commit.Options{Groups: in, Group: opts.Group, Out: out, File: file, Follows: opts.Follow, Report: out.report}, run)
+	to := commit.Options{
+		Groups: in, Group: opts.Group, Out: out, File: file, HasLines: opts.Printer.Template == nil, Follows: opts.Follow, Report: out.report,
+	}
+	return commit.Run(ctx, to, run)
 }

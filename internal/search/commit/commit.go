@@ -29,12 +29,17 @@ const (
 	// renewal is how often all offsets are committed again. Kafka expires those of a group without members.
 	renewal = time.Hour
 	// lastCommitWait is how long the last commit may take after a signal.
-	lastCommitWait = 5 * time.Second
+	lastCommitWait = 3 * time.Second
 )
+
+// SignalTime returns how long Run takes after a signal, unless it is stuck in a system call.
+func SignalTime() time.Duration { return timelimit.Of(signalWait + lastCommitWait) }
 
 // ErrUndelivered is returned if the reader has gone before it took all text.
 var ErrUndelivered = errors.New("standard output was closed before all records were read: the group goes on after those that were taken " +
 	"from the pipe, even if the reader has dropped them; to read only some, use -n")
+
+var errUncommitted = errors.New("the last records are not committed, so the next run repeats them")
 
 type offsets = map[logstore.TopicPartition]int64
 
@@ -46,6 +51,8 @@ type Options struct {
 	// Out writes to File.
 	Out  io.Writer
 	File *os.File
+	// HasLines is set if the text of each record ends with a newline.
+	HasLines bool
 	// Follows makes commits wait for a cluster that is away. Report is told of that.
 	Follows bool
 	Report  func(error)
@@ -74,12 +81,18 @@ func Run(ctx context.Context, opts Options, run func(ctx context.Context, out io
 	if err != nil {
 		return err
 	}
+	if opts.HasLines && out.endsWithinLine() {
+		opts.Report(errors.New("the output file ends within a line, as after a kill: that record is repeated in a line of its own"))
+		if _, err := io.WriteString(opts.Out, "\n"); err != nil {
+			return err
+		}
+	}
 	c := &committer{Options: opts, output: out, committed: offsets{}, unconfirmed: map[logstore.TopicPartition][]int64{}, renewed: time.Now()}
 	opts.Group.Tracker = c
 	// A commit that a signal cuts short could overtake the last one, so it has time to end.
 	committing, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(timelimit.Of(signalWait+lastCommitWait), abandon) })()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(SignalTime(), abandon) })()
 	isDone := make(chan struct{})
 	failure := make(chan error)
 	go func() {
@@ -95,8 +108,10 @@ func Run(ctx context.Context, opts Options, run func(ctx context.Context, out io
 	}
 	isAll, err := c.commitDelivered(committing)
 	switch {
-	case err != nil && searchErr != nil && ctx.Err() == nil:
-		return fmt.Errorf("%w; %w", searchErr, err)
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("%s: %s", errUncommitted.Error(), err.Error()) // it must not pass for the signal
+	case err != nil && searchErr != nil:
+		return fmt.Errorf("%w; %w", searchErr, errUncommitted) // the commit has probably failed for the same reason
 	case err != nil:
 		return err
 	case errors.Is(searchErr, syscall.EPIPE), !isAll && (searchErr == nil || errors.Is(searchErr, context.Canceled)) && out.isReaderGone():
@@ -133,6 +148,16 @@ func (c *committer) commitOften(ctx context.Context, isDone <-chan struct{}) err
 func (c *committer) Start(ctx context.Context, starts offsets) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	now, err := c.groupOffsets(ctx)
+	if err != nil {
+		return err
+	}
+	for _, tp := range source.SortedPartitions(starts) {
+		_, isKnown := c.committed[tp]
+		if next, exists := now[tp]; exists && !isKnown && next != c.Group.Offsets[tp] {
+			return c.movedError(tp, c.Group.Offsets[tp], next)
+		}
+	}
 	if err := c.Groups.CommitOffsets(ctx, c.Group.Name, starts); err != nil {
 		return c.explain(err)
 	}
@@ -194,20 +219,36 @@ func (c *committer) commit(ctx context.Context, due offsets) error {
 // checkUnchanged returns an error if somebody else has changed an offset of the search's partitions. Kafka can't compare and commit in
 // one step, so this misses a commit at the same moment.
 func (c *committer) checkUnchanged(ctx context.Context) error {
-	now, err := source.CommittedOffsets(ctx, c.Groups, c.Group.Name)
-	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) {
-		return fmt.Errorf("read the offsets of group %q: %w", c.Group.Name, err)
+	now, err := c.groupOffsets(ctx)
+	if err != nil {
+		return err
 	}
 	for _, tp := range source.SortedPartitions(c.committed) {
 		switch next, exists := now[tp]; {
 		case !exists:
-			return fmt.Errorf("the offset of group %q for %s is gone: the group or the topic was deleted, or the mount has ended", c.Group.Name, tp)
+			return fmt.Errorf("the offset of group %q for %s was deleted, perhaps with its topic: run the command again to read from the log start",
+				c.Group.Name, tp)
 		case next != c.committed[tp] && !slices.Contains(c.unconfirmed[tp], next):
-			return fmt.Errorf("somebody else has moved group %q from offset %d of %s to %d: give each reader a group of its own, "+
-				"or run the command again to go on from there", c.Group.Name, c.committed[tp], tp, next)
+			return c.movedError(tp, c.committed[tp], next)
 		}
 	}
 	return nil
+}
+
+func (c *committer) groupOffsets(ctx context.Context) (offsets, error) {
+	now, err := source.CommittedOffsets(ctx, c.Groups, c.Group.Name)
+	if errors.Is(err, logstore.ErrUnknownGroup) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the offsets of group %q: %w", c.Group.Name, err)
+	}
+	return now, nil
+}
+
+func (c *committer) movedError(tp logstore.TopicPartition, from, to int64) error {
+	return fmt.Errorf("somebody else has moved group %q from offset %d of %s to %d: give each reader a group of its own, "+
+		"or run the command again to go on from there", c.Group.Name, from, tp, to)
 }
 
 // explain says what to do about the error of a commit, which may be nil.
@@ -216,7 +257,9 @@ func (c *committer) explain(err error) error {
 	case errors.Is(err, logstore.ErrOffsetOutOfRange):
 		return fmt.Errorf("group %q is beyond the end of a log, as after a restore: %w: move it with klogfs groups --reset-offsets", c.Group.Name, err)
 	case errors.Is(err, source.ErrActiveGroup):
-		return fmt.Errorf("%w: --commit needs a group without members: stop its consumers, or use another group", err)
+		return fmt.Errorf("%w, or give --commit another group", err)
+	case errors.Is(err, logstore.ErrReadOnly):
+		return fmt.Errorf("%w: --commit needs a cluster, a writable mount or a store", err)
 	}
 	return err
 }

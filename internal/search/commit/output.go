@@ -114,12 +114,47 @@ func (o *output) Write(text []byte) (n int, _ error) {
 			}
 		}
 		more, err := o.w.Write(part)
+		if err != nil && o.mode.IsRegular() {
+			return 0, errors.Join(err, o.takeBack(more))
+		}
 		n += more
 		if err = errors.Join(err, o.noteWritten(more)); err != nil {
 			return n, err
 		}
 	}
 	return n, nil
+}
+
+// takeBack removes the bytes of a failed write from the end of a regular file. The next run would append a record to a part of one.
+func (o *output) takeBack(bytes int) error {
+	if bytes == 0 {
+		return nil
+	}
+	pos, err := o.file.Seek(-int64(bytes), io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	info, err := o.file.Stat()
+	if err != nil || info.Size() != pos+int64(bytes) { // somebody else has appended
+		return err
+	}
+	return o.file.Truncate(pos)
+}
+
+// endsWithinLine reports whether the output is a regular file that lacks its last newline, as far as this user may read it.
+func (o *output) endsWithinLine() bool {
+	info, err := o.file.Stat()
+	if err != nil || !o.mode.IsRegular() || info.Size() == 0 {
+		return false
+	}
+	readable, err := os.Open(fmt.Sprint("/dev/fd/", o.file.Fd()))
+	if err != nil {
+		return false
+	}
+	defer readable.Close()
+	last := make([]byte, 1)
+	_, err = readable.ReadAt(last, info.Size()-1)
+	return err == nil && last[0] != '\n'
 }
 
 // firstLines returns as many lines as fit into one atomic write, or the beginning of a longer one.

@@ -18,6 +18,8 @@ import (
 	"klogfs/logstore/format"
 )
 
+var errDeleted = fmt.Errorf("the topic or its first %w", logstore.ErrDeleted)
+
 // log is a partition of a text. A new one is appended, so each keeps its index.
 type log struct {
 	// Bounds are those of the last look.
@@ -66,7 +68,7 @@ func (t *Text) look(ctx context.Context, isOpening bool) error {
 	begun := time.Now()
 	all, err := t.all.Source.Bounds(ctx, t.topic(), isOpening)
 	if errors.Is(err, logstore.ErrUnknownTopic) || t.first.Deleted() {
-		return fmt.Errorf("%s: %w", t.topic(), logstore.ErrDeleted)
+		return errDeleted
 	}
 	if err != nil {
 		return err

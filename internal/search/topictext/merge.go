@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"log/slog"
 	"slices"
 	"syscall"
 	"time"
 
+	"klogfs/batch"
 	"klogfs/internal/base/recycle"
 	"klogfs/internal/search"
 )
@@ -25,7 +27,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func checksum(text []byte) uint32 { return crc32.Checksum(text, castagnoli) }
 
 // errChanged is returned if a position no longer means what it has meant.
-var errChanged = fmt.Errorf("records were removed while the file was open, so its text has shifted: open it again: %w", syscall.ESTALE)
+var errChanged = fmt.Errorf("records were removed or damaged, so the text has shifted: open the file again: %w", syscall.ESTALE)
 
 // errDone ends a merge that has made all its pieces.
 var errDone = errors.New("no more pieces are needed")
@@ -56,7 +58,15 @@ type made struct {
 }
 
 func (t *Text) merger() *search.Merger {
-	return &search.Merger{Info: t.all.Info, Budget: t.all.budget, Times: t.times, Report: t.all.reportSkipped}
+	return &search.Merger{Info: t.all.Info, Budget: t.all.budget, Times: t.times, Report: t.noteSkipped}
+}
+
+// noteSkipped notes the damage that a merge skips. Deleted records are no news.
+func (t *Text) noteSkipped(err error) {
+	if batch.IsCorruption(err) {
+		t.all.damaged.Store(t.first.ID(), nil)
+		t.all.Log.Error("damaged batch", slog.Any("cause", err))
+	}
 }
 
 // startMerge replaces the merge by one that calls run.

@@ -83,7 +83,7 @@ func (t *Text) newBuffer(ctx context.Context) (*buffer, error) {
 
 // mergeOn starts a merge at the end of the index, and reports whether there are offsets left for one.
 func (t *Text) mergeOn(ctx context.Context) (bool, error) {
-	for x := &t.index; ; x.beginRound(t.ends()) {
+	for x := &t.index; ; x.beginRound(t.nextEnds()) {
 		ranges, err := t.ranges(ctx, x.next.from, x.next.ends)
 		if err != nil {
 			return false, err
@@ -93,7 +93,7 @@ func (t *Text) mergeOn(ctx context.Context) (bool, error) {
 			t.startMerge(x.end, openEnd, func(ctx context.Context, m *merge) error { return m.makeNew(ctx, merger, ranges) })
 			return true, nil
 		}
-		t.size.correct(x.end, x.next.ends)
+		t.endRound()
 		if slices.Equal(x.next.ends, t.ends()) {
 			return false, nil
 		}

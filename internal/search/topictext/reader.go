@@ -2,12 +2,10 @@ package topictext
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"time"
 
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
 )
@@ -61,11 +59,7 @@ func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*
 		return nil, err
 	}
 	b := view.NewBytes(size)
-	read := r.readStraight
-	if pages || pos != r.next {
-		read = r.readAfterJump
-	}
-	n, err := read(ctx, b.B, pos, pages)
+	n, err := r.readInto(ctx, b.B, pos, pages)
 	if err != nil {
 		b.Release()
 		r.forgetFailure(ctx)
@@ -87,7 +81,7 @@ func (t *Text) forgetFailure(ctx context.Context) {
 // checkRead returns an error if a read must not begin.
 func (r *Reader) checkRead(ctx context.Context, pos int64, size int) error {
 	if r.first.Deleted() {
-		return fmt.Errorf("%s: %w", r.topic(), logstore.ErrDeleted)
+		return errDeleted
 	}
 	skipped := pos - r.index.end
 	isFar := skipped > leastSpacing // the kernel reads ahead, in any order
@@ -102,30 +96,22 @@ func (r *Reader) checkRead(ctx context.Context, pos int64, size int) error {
 	return r.checkJump(ctx, skipped)
 }
 
-// readStraight reads on from the last read.
-func (r *Reader) readStraight(ctx context.Context, dest []byte, pos int64, _ bool) (int, error) {
-	n, err := r.fillOrLook(ctx, dest, pos)
-	if n == 0 || err != nil && ctx.Err() != nil {
-		return 0, err
-	}
-	if !r.hasJumped {
-		r.dropBefore(pos)
-	}
-	return n, nil // the next read gets the error
-}
-
-// readAfterJump is for a reader that won't notice if the text is short.
-func (r *Reader) readAfterJump(ctx context.Context, dest []byte, pos int64, pages bool) (n int, err error) {
-	r.hasJumped = true
+// readInto fills dest, unless the text ends. Only a program that reads on gets the text before an error: others wouldn't notice it.
+func (r *Reader) readInto(ctx context.Context, dest []byte, pos int64, pages bool) (n int, err error) {
+	readsOn := !pages && pos == r.next
+	r.hasJumped = r.hasJumped || !readsOn
 	if pages { // they must agree with the size that the kernel has
 		n, err = r.fill(ctx, dest, pos)
 	} else {
 		n, err = r.fillOrLook(ctx, dest, pos)
 	}
+	end := pos + int64(len(dest))
 	switch {
-	case err != nil:
+	case err != nil && (n == 0 || !readsOn || ctx.Err() != nil):
 		return 0, err
-	case n < len(dest) && pos+int64(n) < r.size.overstated:
+	case !r.hasJumped:
+		r.dropBefore(pos)
+	case end > r.size.shortAt && pos < r.size.overstated: // its position has come from a size that was too large
 		return 0, errChanged
 	case pages && pos > r.index.end && r.size.wasEstimated():
 		// The kernel takes the first short answer for the end of the file, and may get the answers in any order.
@@ -144,7 +130,7 @@ func (r *Reader) fillOrLook(ctx context.Context, dest []byte, pos int64) (int, e
 		return n, err
 	}
 	if !r.hasLooked || time.Since(r.read) > atOnce {
-		if err := r.lookUnlessJustDone(ctx); err != nil {
+		if err := r.look(ctx, false); err != nil {
 			return 0, err
 		}
 		n, err = r.fill(ctx, dest, pos)

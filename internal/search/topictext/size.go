@@ -18,34 +18,12 @@ type size struct {
 	bytes           int64
 	ends            offsets
 	isExact, isTold bool
-	// overstated is a size that was told, but was too large, because records were removed before a reader got there.
-	overstated int64
+	// The positions from shortAt up to overstated were told to be within the text of some ends, but records were removed before a
+	// reader got there.
+	shortAt, overstated int64
 }
 
 func (s *size) wasEstimated() bool { return s.estimate > 0 && !s.isTold }
-
-// correct is called with the length of the text that was made up to some ends.
-func (s *size) correct(bytes int64, ends offsets) {
-	if ends == nil || !isWithin(s.ends, ends) {
-		return
-	}
-	if s.isTold && bytes < s.bytes {
-		s.overstated = s.bytes
-	}
-	s.bytes = bytes
-	s.ends = ends
-	s.isExact = true
-}
-
-// isWithin reports whether no end of a is after that of b.
-func isWithin(a, b offsets) bool {
-	for i, end := range a {
-		if end > b.of(i) {
-			return false
-		}
-	}
-	return true
-}
 
 // Announce returns the length of the text, with the records that are new. Until the text was measured or read to its end, it returns
 // an estimate, and reads no records.
@@ -91,10 +69,18 @@ func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
 		logs[i] = l.Bounds
 	}
 	bytes, err := t.all.Source.Unmeasured(ctx, logs, t.format, t.times, most)
-	if err == nil && t.index.end > 0 { // see measure
-		bytes = max(bytes, t.unreadBytes())
+	if err != nil || t.canAddUp() {
+		return bytes, err
 	}
-	return bytes, err
+	err = t.resolve(ctx)
+	return max(bytes, t.unreadBytes()), err
+}
+
+// canAddUp reports whether the sizes of the partitions' texts are right for this one. Once it was read, it may have records that they
+// no longer have. And they may have been measured before a batch was damaged.
+func (t *Text) canAddUp() bool {
+	_, isDamaged := t.all.damaged.Load(t.first.ID())
+	return t.index.end == 0 && !isDamaged
 }
 
 // SizeContext implements source.MeasurableText.
@@ -114,10 +100,10 @@ func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
 	switch {
 	case t.size.isExact:
 		bytes, err = t.countOn(ctx, t.size.bytes, t.size.ends)
-	case t.index.end > 0: // the text may have records that the partitions no longer have
-		bytes, err = t.countOn(ctx, t.index.end, t.index.next.from)
-	default:
+	case t.canAddUp():
 		bytes, err = t.addUp(ctx)
+	default:
+		bytes, err = t.countOn(ctx, t.index.end, t.index.next.from)
 	}
 	if err == nil {
 		err = t.checkLogs()
@@ -125,10 +111,8 @@ func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	t.size.bytes = bytes
-	t.size.ends = t.ends()
-	t.size.isExact = true
-	t.size.isTold = true
+	t.size = size{bytes: bytes, ends: t.ends(), isExact: true, isTold: true}
+	t.addStop(bytes)
 	return bytes, nil
 }
 
@@ -189,14 +173,24 @@ func (t *Text) checkJump(ctx context.Context, skipped int64) error {
 	return nil
 }
 
-// Numbering implements source.NumberedText. Two texts have the same number only if they have the same lines in the same order. That
-// is certain only if each was measured, and has had the same ends at each look.
+// Numbering implements source.NumberedText. It is the first result of CurrentNumbering, because an open file keeps its positions.
 func (t *Text) Numbering(ctx context.Context) (uint64, error) {
+	number, err := t.CurrentNumbering(ctx)
+	if err != nil {
+		return 0, err
+	}
+	t.numbering.CompareAndSwap(0, number)
+	return t.numbering.Load(), nil
+}
+
+// CurrentNumbering is the same for two texts only if they have the same lines in the same order. That is certain only if each was
+// measured, and has had the same ends at each look.
+func (t *Text) CurrentNumbering(ctx context.Context) (uint64, error) {
 	if err := t.lock(ctx); err != nil {
 		return 0, err
 	}
 	defer t.unlock()
-	parts := append([]int64{t.size.bytes}, t.ends()...)
+	parts := append([]int64{1, t.size.bytes}, t.ends()...) // with the 1, the result isn't 0
 	for _, l := range t.logs {
 		parts = append(parts, l.Start)
 	}

@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
@@ -237,6 +239,41 @@ func TestRemovedRecords(t *testing.T) {
 	}
 }
 
+// TestSizeEndsBetweenLines checks that records with older timestamps come after a size that was told before them.
+func TestSizeEndsBetweenLines(t *testing.T) {
+	s := newSite(t, 3)
+	s.produce(10)
+	r := s.open()
+	want := s.merged()
+	for range 3 {
+		s.clock = 0
+		s.produce(10)
+		s.size(r.Text)
+		want = append(want, s.merged()...)
+	}
+	if !bytes.Equal(s.readRest(r, 0), want) {
+		t.Error("the text differs")
+	}
+}
+
+func TestSeekAfterRemoval(t *testing.T) {
+	s := newSite(t, 3)
+	s.produce(5000)
+	r := s.open()
+	pos := s.size(r.Text) / 2
+	s.deleteRecords(1)
+	for {
+		text, err := read(r, pos, 8192)
+		if errors.Is(err, syscall.ESTALE) {
+			return
+		}
+		if len(text) == 0 {
+			t.Fatalf("the text ends at %d: %v", pos, err)
+		}
+		pos += int64(len(text))
+	}
+}
+
 func TestSizeAfterRemoval(t *testing.T) {
 	s := newSite(t, 3)
 	s.produce(5000)
@@ -247,6 +284,31 @@ func TestSizeAfterRemoval(t *testing.T) {
 	s.deleteRecords(1)
 	if size, want := s.size(r.Text), 200_000+len(s.readRest(r, 200_000)); size != int64(want) {
 		t.Errorf("the size is %d, want %d", size, want)
+	}
+}
+
+// TestDamage damages a batch after its partition was measured.
+func TestDamage(t *testing.T) {
+	s := newSite(t, 3)
+	s.produce(10)
+	s.produce(10)
+	s.produce(10)
+	whole := s.size(s.text())
+	segment := filepath.Join(s.store.LogDirs()[0], "t-1", "00000000000000000000.log")
+	fixture.EditFile(t, segment, func(b []byte) []byte { return fixture.Flip(len(b) / 2)(b) })
+
+	r := s.open()
+	before, err := read(r, 0, 1<<20)
+	s.must(err)
+	for range 2 {
+		if _, err := read(r, int64(len(before)), 1); len(before) == 0 || !batch.IsCorruption(err) {
+			t.Errorf("after %d bytes: %v", len(before), err)
+		}
+	}
+	s.texts.Info.SkipCorrupt = true
+	rest := s.readRest(s.open(), 0)
+	if size := s.size(s.text()); bytes.Count(rest, []byte("\n")) != 80 || size != int64(len(rest)) {
+		t.Errorf("%d of %d bytes are left, and the size is %d", len(rest), whole, size)
 	}
 }
 
@@ -324,7 +386,7 @@ func TestNumbering(t *testing.T) {
 	s.produce(10)
 	number := func(text *Text) uint64 {
 		s.size(text)
-		n, err := text.Numbering(t.Context())
+		n, err := text.CurrentNumbering(t.Context())
 		s.must(err)
 		return n
 	}

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"klogfs/batch"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -34,18 +34,13 @@ type Texts struct {
 	Options
 	budget *search.Budget
 	cache  *cache
+	// damaged has the IDs of the first partitions of the topics in which a merge has skipped damage.
+	damaged sync.Map
 }
 
 // New returns the texts of a mount.
 func New(opts Options) *Texts {
 	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache()}
-}
-
-// reportSkipped logs the damage that a merge skips. Deleted records are no news.
-func (all *Texts) reportSkipped(err error) {
-	if batch.IsCorruption(err) {
-		all.Log.Error("damaged batch", slog.Any("cause", err))
-	}
 }
 
 // A Text is the selected records of a topic. It is safe for concurrent use.
@@ -56,6 +51,8 @@ type Text struct {
 	times  logstore.Selection
 	// seen is the result of the last look, or nil.
 	seen atomic.Pointer[look]
+	// numbering is 0 until somebody asks for it.
+	numbering atomic.Uint64
 
 	// turn is full during a call. It guards the fields below.
 	turn chan struct{}
@@ -66,6 +63,8 @@ type Text struct {
 	firstLook *look
 	size      size
 	index     index
+	// stops are those that the index hasn't passed.
+	stops []stop
 	// merge is nil unless one runs. idle stops it if lastRead is long ago.
 	merge    *merge
 	idle     *time.Timer
@@ -106,6 +105,7 @@ func (t *Text) open(ctx context.Context) error {
 	if err := t.look(ctx, true); err != nil {
 		return err
 	}
+	t.addStop(0)
 	t.readers++
 	return nil
 }

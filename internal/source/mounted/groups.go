@@ -62,6 +62,9 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 		all[tp] = groups.Committed{Offset: offset}
 	}
 	if len(all) == 0 {
+		if _, err := os.Stat(m.path(tree.GroupsDir)); err != nil { // that must not look as if the group was deleted
+			return nil, fmt.Errorf("%s is no longer mounted: %w", m.name, err)
+		}
 		return nil, fmt.Errorf("%q: %w", group, logstore.ErrUnknownGroup)
 	}
 	return all, nil
@@ -133,6 +136,9 @@ func (m *Mount) commitTogether(group, dir string, some []logstore.TopicPartition
 
 // commitEach names a partition that is missing. It also works in a mount that has been running since before an upgrade.
 func (m *Mount) commitEach(dir string, some []logstore.TopicPartition, offsets map[logstore.TopicPartition]int64) error {
+	if _, err := os.Stat(m.path(dir)); errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("%s has no directory %s, and can't create it: use another group, or give the mount's source: %w", m.name, dir, logstore.ErrInvalidGroup)
+	}
 	for _, tp := range some {
 		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
 		if err != nil {

@@ -213,7 +213,7 @@ func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[log
 		if err != nil {
 			return err
 		}
-		end := p.state().end
+		end := p.confirmedEnd()
 		if offset < 0 || offset > end { // a reader knows the end, and saves a round trip for each partition
 			end, err = p.highWatermark(ctx)
 		}
@@ -227,6 +227,15 @@ func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[log
 	}
 	slices.SortFunc(all, func(a, b cluster.GroupOffset) int { return strings.Compare(a.Topic, b.Topic) })
 	return s.commit(ctx, group, all)
+}
+
+// confirmedEnd returns the end that the current leader has told, or −1. Another leader may have a shorter log.
+func (p *Partition) confirmedEnd() int64 {
+	r, err := p.replica()
+	if log := p.state(); err == nil && log.epoch == r.LeaderEpoch && log.hasListedEnd {
+		return log.end
+	}
+	return -1
 }
 
 // highWatermark returns the end of the log, with the records of open transactions.

@@ -1,6 +1,7 @@
 """klogfs cat --commit loses no record, however it ends."""
 import json
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -78,6 +79,24 @@ for ending in signal.SIGTERM, signal.SIGINT, signal.SIGKILL:
 with open("/dev/full", "w") as full:
     assert "no space" in error_of(follow("full", stdout=full)) and offsets("full") == [0] * 4
 
+# A part of a line never begins the next run's record, after a failed write or a kill.
+appending = f"{shlex.join(command('cut'))} >> cut"
+assert subprocess.run(["bash", "-c", f"trap '' XFSZ; ulimit -f 101; {appending}"], check=False).returncode == 2
+assert Path("cut").read_text().endswith("\n")
+whole = len(numbers(Path("cut").read_text()))
+subprocess.run(["bash", "-c", f"printf 0 >> cut; {appending}"], check=True)
+assert numbers(Path("cut").read_text()) == [*range(whole), 0, *range(whole, ALL)]
+os.remove("cut")
+
+# A signal ends the command while the cluster doesn't answer.
+if KIND == "cluster":
+    process = follow("stuck", stdout=subprocess.DEVNULL, env={**os.environ, "KLOGFS_MIN_TIME_LIMIT": "1s"})
+    until(lambda: sum(offsets("stuck")) == ALL)
+    os.kill(int(os.environ["SERVER"]), signal.SIGSTOP)
+    process.terminate()
+    assert "repeat" in error_of(process)
+    os.kill(int(os.environ["SERVER"]), signal.SIGCONT)
+
 # A follower gets new partitions, and stops if somebody else moves its group.
 with open("out", "w") as out:
     process = follow("file", stdout=out)
@@ -101,7 +120,7 @@ assert member.stderr
 while b"assigned" not in member.stderr.readline():
     assert member.poll() is None
 result = cat("member")
-assert result.returncode == 2 and not result.stdout and "needs a group without members" in result.stderr, result
+assert result.returncode == 2 and not result.stdout and "has active members" in result.stderr, result
 member.terminate()
 
 # The offsets of a deleted topic must not get to the next one.

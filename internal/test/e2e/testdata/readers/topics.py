@@ -56,6 +56,27 @@ with open(VIEW, "rb") as file:
     assert len(file.read().splitlines()) == 100
     assert os.pread(file.fileno(), 100_000, 0) == text[:100_000]
 
+# On a busy topic, a size by name ends between two lines, before or after the open. Records are late by up to 5 seconds.
+run(f"klogfs topic create {IN} --topic busy --partitions 4")
+BUSY = "mnt/topics/busy/values"
+writer = start("python3", "-c", f"""
+import time
+with open("{IN}/topics/busy/write.jsonl", "wb", buffering=0) as file:
+    for n in range(1_000_000):
+        file.write(b'{{"key":"%d","timestamp":%d,"value":"%d"}}\\n' % (n, {now} + n * 777 % 5000, 7 ** (n % 30)))
+        time.sleep(0.0005)
+""")
+until(lambda: os.path.exists(BUSY) and os.path.getsize(BUSY) > 0)
+for _ in range(100):
+    begun = time.monotonic()
+    size = os.path.getsize(BUSY)
+    with open(BUSY, "rb") as file:
+        is_same_call = time.monotonic() - begun < 0.1
+        sizes = [os.path.getsize(BUSY) for _ in range(3)] + [size] * is_same_call
+        grown = file.read()
+    assert all(grown[size - 1:size] == b"\n" for size in sizes), sizes
+writer.kill()
+
 # Each tail gets each new record once, also from a new partition. That of uutils needs events.
 last = run(f"tail -n 1 {VIEW}")
 outputs = {}
@@ -66,8 +87,8 @@ for tail in tools("tail"):
         outputs[f"{tail} {flag}"] = Output(read)
 for partition, line in (9, b""), (9, b"a\n"), (64, b"b\n"):
     os.makedirs(f"{IN}/t-{partition}", exist_ok=True)
-    with open(f"{IN}/t-{partition}/write", "ab") as writer:
-        writer.write(line)
+    with open(f"{IN}/t-{partition}/write", "ab") as target:
+        target.write(line)
     last += line
     for name, output in outputs.items():
         output.expect(last, name)
