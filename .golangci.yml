@@ -82,7 +82,7 @@ linters:
             - {pkg: "klogfs/internal/serve", desc: "package txnstate reads what a server writes"}
         commands:
           list-mode: lax
-          files: ["$all", "!**/main.go", "!**/internal/cli/**", "!**/internal/search/topictext/**", "!**/internal/test/**", "!$test"]
+          files: ["$all", "!**/main.go", "!**/internal/cli/**", "!**/internal/search/{commit,topictext}/**", "!**/internal/test/**", "!$test"]
           allow: ["klogfs/fs/internal"]
           deny:
             - {pkg: "klogfs/fs", desc: "only cli puts fs, the daemon and the features together"}

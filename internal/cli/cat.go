@@ -165,7 +165,8 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	return found, explainUnknownTopic(err, from)
 }
 
-func searchSource(ctx context.Context, c *cli.Context, in source.Source, schemas *registry.Registry, opts search.Options, out *catOutput) (found int64, err error) {
+func searchSource(ctx context.Context, c *cli.Context, in source.Source, schemas *registry.Registry, opts search.Options, out *catOutput,
+) (found int64, err error) {
 	if err := startAtGroup(c, in, &opts); err != nil {
 		return 0, err
 	}

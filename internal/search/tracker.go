@@ -13,7 +13,7 @@ type Tracker interface {
 	// Start gets the offsets at which some partitions begin, before their first lines. An error ends the search.
 	Start(ctx context.Context, offsets map[logstore.TopicPartition]int64) error
 	// Track returns a function that is called before each record of a partition goes to the output, with the size of its text, and
-	// the offset after it. With the size 0, the function tells of offsets that have no selected record.
+	// the offset after it. The size is 0 for offsets that have no selected record.
 	Track(tp logstore.TopicPartition) func(size int, next int64)
 }
 

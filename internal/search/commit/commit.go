@@ -53,7 +53,7 @@ type Options struct {
 	File *os.File
 	// HasLines is set if the text of each record ends with a newline.
 	HasLines bool
-	// Follows makes commits wait for a cluster that is away. Report is told of that.
+	// Follows makes commits wait for a cluster that is away. Report gets a warning then.
 	Follows bool
 	Report  func(error)
 }

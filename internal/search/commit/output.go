@@ -35,7 +35,7 @@ type output struct {
 	stopping, stopped context.Context
 
 	mu sync.Mutex
-	// tracked is the length of the text that the search has told of, and written how much of it the file has taken.
+	// tracked is the length of the text that the search has announced. written is how many of these bytes were written.
 	tracked, written int64
 	// pending is in the order of the text. passed counts those that have left it.
 	pending []progress
@@ -151,10 +151,9 @@ func (o *output) endsWithinLine() bool {
 	if err != nil {
 		return false
 	}
-	defer readable.Close()
 	last := make([]byte, 1)
 	_, err = readable.ReadAt(last, info.Size()-1)
-	return err == nil && last[0] != '\n'
+	return errors.Join(err, readable.Close()) == nil && last[0] != '\n'
 }
 
 // firstLines returns as many lines as fit into one atomic write, or the beginning of a longer one.

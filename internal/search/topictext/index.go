@@ -9,7 +9,9 @@ const (
 	// leastSpacing is the distance between two marks of a round, in bytes, until there are too many.
 	leastSpacing = 4 << 20
 	// The marks of a text have at most markedOffsets offsets, unless they would be fewer than leastMarks.
-	markedOffsets, leastMarks, mostMarks = 256 << 10, 32, 4096
+	markedOffsets = 256 << 10
+	leastMarks    = 32
+	mostMarks     = 4096
 )
 
 // An index describes the text that was made so far.

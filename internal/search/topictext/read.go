@@ -52,7 +52,7 @@ func (t *Text) bufferAt(ctx context.Context, pos int64) (*buffer, error) {
 	}
 }
 
-// newBuffer adds the next piece to the text. It returns nil if there is none.
+// newBuffer adds the next piece to the text. It returns nil at the end of the text.
 func (t *Text) newBuffer(ctx context.Context) (*buffer, error) {
 	for {
 		if t.merge == nil || t.merge.end != openEnd {

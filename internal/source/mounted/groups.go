@@ -137,7 +137,8 @@ func (m *Mount) commitTogether(group, dir string, some []logstore.TopicPartition
 // commitEach names a partition that is missing. It also works in a mount that has been running since before an upgrade.
 func (m *Mount) commitEach(dir string, some []logstore.TopicPartition, offsets map[logstore.TopicPartition]int64) error {
 	if _, err := os.Stat(m.path(dir)); errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s has no directory %s, and can't create it: use another group, or give the mount's source: %w", m.name, dir, logstore.ErrInvalidGroup)
+		return fmt.Errorf("%s has no directory %s, and can't create it: use another group, or give the mount's source: %w",
+			m.name, dir, logstore.ErrInvalidGroup)
 	}
 	for _, tp := range some {
 		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)

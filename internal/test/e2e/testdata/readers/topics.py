@@ -33,7 +33,8 @@ run("klogfs cat mnt t > plain/values")
 text = Path("plain/values").read_bytes()
 
 commands = [
-    "grep -c 77 $F", "wc -c < $F", "stat -c %s $F", "head -n -3 $F", "tail -c +9000000 $F", "tac $F", "sort $F", "cmp $F plain/values",
+    "grep -c 77 $F", "wc -c < $F", "stat -c %s $F", "head -n -3 $F", "tail -c +9000000 $F", "tac $F", "sort $F",
+    "cmp $F plain/values",
     "tar -C $(dirname $F) -c values | tar -xO", "rsync -I $F copy && cat copy", "cp $F copy && cat copy", "rg -c 77 $F",
     "{ head -n 1; wc -c; } < $F", "dd if=$F bs=1M skip=7 count=1 status=none",
     "duckdb -csv -c \"select count(*), sum(n) from read_json('$F')\"",
