@@ -4,7 +4,7 @@
 //	topictext.go  what all texts of a mount share, and the state of one
 //	logs.go       the partitions, and how far they have grown
 //	rounds.go     where the rounds of the text end
-//	merge.go      a merge that runs ahead of the reader, and cuts its lines into pieces
+//	merge.go      a merge that runs ahead of the reader, and cuts its lines into pieces; turns.go limits those of wide topics
 //	index.go      the position and the checksum of each piece, and marks from which a merge can go on
 //	cache.go      the pieces that were used last
 //	read.go       reading at a position; reader.go: an open file; follower.go: only new records

@@ -1,6 +1,7 @@
 package topictext
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,10 @@ type merge struct {
 	// err is valid when pieces is closed.
 	err  error
 	stop context.CancelFunc
+
+	// These belong to its goroutine. due is how many more bytes it must make before its turn may end.
+	turn *turn
+	due  int64
 }
 
 // openEnd is the end of a merge that makes new pieces.
@@ -69,15 +74,27 @@ func (t *Text) noteSkipped(err error) {
 	}
 }
 
-// startMerge replaces the merge by one that calls run.
-func (t *Text) startMerge(pos, end int64, run func(ctx context.Context, m *merge) error) {
+// startMerge replaces the merge by one that calls run for some ranges.
+func (t *Text) startMerge(m *merge, ranges []search.Range, run func(ctx context.Context) error) {
 	t.stopMerge()
 	ctx, stop := context.WithCancel(context.Background())
-	m := &merge{pos: pos, end: end, pieces: make(chan made, 2), stop: stop}
+	m.pieces = make(chan made, 2)
+	m.stop = stop
 	t.merge = m
+	isStart := t.index.end == 0
+	partitions := 0
+	for _, r := range ranges {
+		if r.From < r.To {
+			partitions++
+		}
+	}
 	go func() {
 		defer close(m.pieces)
-		m.err = run(ctx, m)
+		m.turn, m.err = t.all.turns.take(ctx, partitions, isStart)
+		if m.err == nil {
+			defer m.turn.release()
+			m.err = run(ctx)
+		}
 	}()
 }
 
@@ -114,12 +131,24 @@ func (t *Text) checkIdle() {
 	t.idle.Reset(shortPause)
 }
 
+// send passes a piece on to the reader.
 func (m *merge) send(ctx context.Context, piece made) error {
-	select {
-	case m.pieces <- piece:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	m.due -= int64(len(piece.text))
+	for {
+		m.turn.noteWork()
+		select {
+		case m.pieces <- piece:
+			if m.due < 0 && m.turn.isOver() {
+				return errTurnOver
+			}
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(readerPause):
+			if m.turn.isWanted() {
+				return errTurnOver
+			}
+		}
 	}
 }
 
@@ -167,10 +196,10 @@ func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []sea
 		next[log] = after
 		return nil
 	})
-	if sendErr := send(); err == nil {
-		err = sendErr
+	if errors.Is(err, errTurnOver) { // the last piece may not have been sent, so no later offsets must be
+		return err
 	}
-	return err
+	return cmp.Or(send(), err)
 }
 
 // makeAgain makes some pieces of one round again. It reads only their fields that never change.

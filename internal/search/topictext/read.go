@@ -2,6 +2,7 @@ package topictext
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"syscall"
@@ -65,6 +66,10 @@ func (t *Text) newBuffer(ctx context.Context) (*buffer, error) {
 			t.stopMerge()
 			return nil, stale
 		}
+		if errors.Is(err, errTurnOver) {
+			t.stopMerge()
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +95,8 @@ func (t *Text) mergeOn(ctx context.Context) (bool, error) {
 		}
 		if ranges != nil {
 			merger := t.merger()
-			t.startMerge(x.end, openEnd, func(ctx context.Context, m *merge) error { return m.makeNew(ctx, merger, ranges) })
+			m := &merge{pos: x.end, end: openEnd, due: mostPiece}
+			t.startMerge(m, ranges, func(ctx context.Context) error { return m.makeNew(ctx, merger, ranges) })
 			return true, nil
 		}
 		t.endRound()
@@ -113,12 +119,16 @@ func (t *Text) oldBuffer(ctx context.Context, pos int64) (*buffer, error) {
 	first := t.index.markBefore(i)
 	isJump := !t.merge.leadsTo(wanted, t.index.pieces[first].pos)
 	if isJump {
-		if err := t.mergeAgain(ctx, first); err != nil {
+		if err := t.mergeAgain(ctx, first, wanted); err != nil {
 			return nil, err
 		}
 	}
 	for {
 		b, err := t.takeAgain(ctx)
+		if errors.Is(err, errTurnOver) {
+			t.stopMerge()
+			return t.oldBuffer(ctx, pos)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -132,8 +142,8 @@ func (t *Text) oldBuffer(ctx context.Context, pos int64) (*buffer, error) {
 	}
 }
 
-// mergeAgain starts a merge at a piece with a mark.
-func (t *Text) mergeAgain(ctx context.Context, first int) error {
+// mergeAgain starts a merge at a piece with a mark, for a later position.
+func (t *Text) mergeAgain(ctx context.Context, first int, wanted int64) error {
 	pieces := t.index.restOfRound(first)
 	ranges, err := t.ranges(ctx, pieces[0].mark.from, pieces[0].mark.ends)
 	if err != nil {
@@ -141,7 +151,8 @@ func (t *Text) mergeAgain(ctx context.Context, first int) error {
 	}
 	merger := t.merger()
 	last := pieces[len(pieces)-1]
-	t.startMerge(pieces[0].pos, last.pos+int64(last.size), func(ctx context.Context, m *merge) error { return m.makeAgain(ctx, merger, ranges, pieces) })
+	m := &merge{pos: pieces[0].pos, end: last.pos + int64(last.size), due: wanted - pieces[0].pos + leastSpacing}
+	t.startMerge(m, ranges, func(ctx context.Context) error { return m.makeAgain(ctx, merger, ranges, pieces) })
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -352,6 +353,36 @@ func TestPausedReadersFreeMemory(t *testing.T) {
 			t.Error("the text differs after the pause")
 		}
 	}
+}
+
+// TestWideMergesTakeTurns has more readers than turns. Some pause, and all go back.
+func TestWideMergesTakeTurns(t *testing.T) {
+	s := newSite(t, widePartitions+1)
+	for range 3 {
+		s.produce(100)
+	}
+	want := s.merged()
+	var readers []*Reader
+	for range 3 * wideMerges {
+		r := s.open()
+		_, err := read(r, 0, 1)
+		s.must(err)
+		readers = append(readers, r)
+		if running := s.texts.budget.Merges(); running > wideMerges+1 {
+			t.Fatalf("%d merges run", running)
+		}
+	}
+	var wg sync.WaitGroup
+	for _, r := range readers {
+		wg.Go(func() {
+			rest := s.readRest(r, 1)
+			evict(r)
+			if !bytes.Equal(rest, want[1:]) || !bytes.Equal(s.readRest(r, 0), want) {
+				t.Error("the text differs")
+			}
+		})
+	}
+	wg.Wait()
 }
 
 func TestLimits(t *testing.T) {

@@ -34,13 +34,14 @@ type Texts struct {
 	Options
 	budget *search.Budget
 	cache  *cache
+	turns  *turns
 	// damaged has the IDs of the first partitions of the topics in which a merge has skipped damage.
 	damaged sync.Map
 }
 
 // New returns the texts of a mount.
 func New(opts Options) *Texts {
-	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache()}
+	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache(), turns: newTurns()}
 }
 
 // A Text is the selected records of a topic. It is safe for concurrent use.
