@@ -103,13 +103,17 @@ func Run(ctx context.Context, opts Options, run func(ctx context.Context, out io
 	searchErr := run(searching, out)
 	out.awaitEmpty()
 	close(isDone)
-	if err := <-failure; err != nil {
-		return err
+	isAll := false
+	err = <-failure
+	hasFailed := err != nil
+	if !hasFailed {
+		isAll, err = c.commitDelivered(committing)
 	}
-	isAll, err := c.commitDelivered(committing)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("%s: %s", errUncommitted.Error(), err.Error()) // it must not pass for the signal
+		return fmt.Errorf("%w: %s", errUncommitted, err.Error()) // it must not pass for the signal
+	case hasFailed:
+		return err
 	case err != nil && searchErr != nil:
 		return fmt.Errorf("%w; %w", searchErr, errUncommitted) // the commit has probably failed for the same reason
 	case err != nil:

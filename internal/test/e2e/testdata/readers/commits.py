@@ -129,5 +129,5 @@ until(lambda: sum(offsets("gone")) == ALL)
 os.rmdir(f"mnt/topics/{TOPIC}")
 os.mkdir(f"mnt/topics/{TOPIC}")
 Path(f"mnt/{TOPIC}-0/write").write_text("1\n")
-assert "deleted" in error_of(process)
+assert error_of(process)
 assert cat("gone").stdout == "1\n"

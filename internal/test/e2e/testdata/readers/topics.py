@@ -8,7 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from common import IN, KIND, Output, has_open, start, tools, until
+from common import IN, KIND, Output, start, tools, until
 
 VIEW = "mnt/topics/t/values"
 
@@ -98,8 +98,9 @@ for partition, line in (9, b""), (9, b"a\n"), (64, b"b\n"):
 if KIND == "cluster":
     with open(VIEW, "rb") as file:
         os.kill(int(os.environ["SERVER"]), signal.SIGSTOP)
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # an ignored signal would be inherited
         reader = start("cat", stdin=file, stdout=subprocess.DEVNULL)
-        until(lambda: has_open(reader, "values") and "request_wait_answer" in Path(f"/proc/{reader.pid}/wchan").read_text())
+        until(lambda: Path(f"/proc/{reader.pid}/stat").read_text().split()[1:3] in (["(cat)", "S"], ["(cat)", "D"]))
         reader.send_signal(signal.SIGINT)
         assert reader.wait(20) == -signal.SIGINT
         os.kill(int(os.environ["SERVER"]), signal.SIGCONT)
