@@ -6,12 +6,17 @@ import (
 	"testing"
 
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
 )
 
 // TestSizesOfTopics is like TestWhoGetsAnEstimate, for all three partitions together.
 func TestSizesOfTopics(t *testing.T) {
 	fixture.Require(t, "/dev/fuse", "bash", "tac", "perl")
 	dir := storeToMeasure(t)
+	s := teststore.Open(t, dir, logstore.Options{})
+	teststore.Produce(t, teststore.NewTopic(t, s, "small", nil), "x")
+	teststore.Close(t, s)
 	const one, plenty = 300_000, 1 << 30
 	const script = `cd "$0"; V=topics/t/values; try() { "$@" 2>&1 | grep -o 'File too large'; }; `
 	for name, test := range map[string]struct {
@@ -28,6 +33,7 @@ func TestSizesOfTopics(t *testing.T) {
 			limits: limits{one, one}, want: strings.Repeat("File too large ", 4) + "time/ follow",
 			script: `try stat $V; try wc -c $V; try tail -n 1 $V; try tac $V; tail -n 1 errors | grep -o -e time/ -e follow`,
 		},
+		"grep":        {script: `grep x topics/small/values`, want: "x"}, // if the size fell, grep would see a hole
 		"exact sizes": {opts: Options{ExactSizes: true}, script: `du -b $V | cut -f 1; tail -n 1 $V`, want: "360000 29999"},
 		"estimates":   {opts: Options{EstimateFor: []string{"all"}}, limits: limits{plenty, plenty}, script: `try tail -n 1 $V`, want: "File too large"},
 	} {

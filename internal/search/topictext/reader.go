@@ -85,7 +85,7 @@ func (r *Reader) checkRead(ctx context.Context, pos int64, size int) error {
 	}
 	skipped := pos - r.index.end
 	isFar := skipped > leastSpacing // the kernel reads ahead, in any order
-	if r.isMisled.Load() && !r.size.isExact {
+	if r.isMisled.Load() && r.size.wasEstimated() {
 		if isFar && pos >= r.size.estimate/2 || pos+int64(size) >= r.size.estimate {
 			return ErrTooLarge
 		}

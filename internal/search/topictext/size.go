@@ -25,14 +25,14 @@ type size struct {
 
 func (s *size) wasEstimated() bool { return s.estimate > 0 && !s.isTold }
 
-// Announce returns the length of the text, with the records that are new. Until the text was measured or read to its end, it returns
-// an estimate, and reads no records.
+// Announce returns the length of the text, with the records that are new. Until the text was measured, it returns an estimate,
+// and reads no records. It keeps that even if a reader has found the end: grep would take the difference for a hole.
 func (t *Text) Announce(ctx context.Context) (bytes int64, isExact bool, _ error) {
 	if err := t.lock(ctx); err != nil {
 		return 0, false, err
 	}
 	defer t.unlock()
-	if t.size.isExact {
+	if t.size.isTold {
 		bytes, err := t.measure(ctx)
 		return bytes, true, err
 	}
@@ -64,6 +64,9 @@ func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
 		return 0, err
 	}
 	defer t.unlock()
+	if t.size.isExact {
+		return 0, nil
+	}
 	logs := make([]source.Bounds, len(t.logs))
 	for i, l := range t.logs {
 		logs[i] = l.Bounds
