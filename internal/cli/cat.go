@@ -115,8 +115,9 @@ func cat(c *cli.Context) (found int64, err error) {
 		return 0, err
 	}
 	// A search has little live data, so the garbage collector would run all the time. This ballast makes it run less often,
-	// and takes no memory, because its pages are never touched.
-	defer runtime.KeepAlive(make([]byte, 24<<20))
+	// and takes no memory, because its pages are never touched. A merge of many partitions has much, and must not double that.
+	defer runtime.KeepAlive(make([]byte, 48<<20))
+	daemon.CollectSooner()
 	out := newCatOutput(c)
 	err = out.watch(c.Context, opts.Follow, func(ctx context.Context) (err error) {
 		found, err = runSearch(ctx, c, opts, out)

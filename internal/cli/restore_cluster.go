@@ -9,7 +9,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/bucket/format"
+	"klogfs/internal/daemon"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/replay"
 	"klogfs/logstore/disk"
@@ -57,9 +57,7 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	if err != nil {
 		return err
 	}
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(50) // most of the heap is buffers, which cost little to collect
-	}
+	daemon.CollectSooner()
 	openJournal := replay.OpenJournal
 	if running.CatchUp {
 		openJournal = replay.OpenMove

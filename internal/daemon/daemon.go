@@ -93,8 +93,12 @@ func NameProcess() error { return system.NameProcess("klogfs") }
 
 // CollectEarly makes the garbage collector run before the heap has doubled. That costs little if most of the heap is a cache
 // of bytes. The variable GOGC overrides it.
-func CollectEarly() {
-	const percent = 25
+func CollectEarly() { collectAt(25) }
+
+// CollectSooner is like CollectEarly, for a heap of buffers that are soon garbage.
+func CollectSooner() { collectAt(50) }
+
+func collectAt(percent int) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(percent)
 	}

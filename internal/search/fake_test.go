@@ -89,6 +89,8 @@ func (l *fakeLog) OffsetForTime(_ context.Context, timestamp int64) (int64, erro
 	return 0, logstore.ErrNoRecord
 }
 
+func (*fakeLog) ReadAhead(context.Context, int) {}
+
 func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
 	first := sort.Search(len(l.batches), func(i int) bool { return header(l.batches[i]).LastOffset() >= only.From })
 	part, last := source.Part{Next: only.From}, first

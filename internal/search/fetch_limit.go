@@ -49,7 +49,7 @@ func (l *fetchLimit) release(weight int64) { l.bytes.Release(weight) }
 
 // note notes how many bytes a read has asked for, and how many it has got.
 func (l *fetchLimit) note(asked, got int64) {
-	excess := l.excess.Load() * 7 / 8
+	excess := l.excess.Load() * 3 / 4
 	if got > asked {
 		excess = max(excess, got)
 	}

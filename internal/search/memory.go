@@ -75,7 +75,7 @@ func (m *memory) take(n int64) bool {
 // newText returns a buffer for the lines of some bytes of a log.
 func (m *memory) newText(bytes int64) []byte {
 	expected := (bytes >> 10) * m.textPerKiB.Load()
-	return recycle.Get(int(min(expected+expected/8, 2*mostText)))[:0]
+	return recycle.Get(int(min(expected+expected/4, 2*mostText)))[:0]
 }
 
 // runLists has the lists in which the runs of jobs grow. If all timestamps differ, each record has a run.

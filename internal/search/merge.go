@@ -14,11 +14,12 @@ type head struct {
 	runs    []run
 	text    []byte
 	printed int
-	// cached is how far the text is in the processor's cache. Without sum, the compiler would drop the reads that put it there.
-	cached int
-	sum    byte
-	job    *job
-	s      *stream
+	// runs is a part of near, and the job's other runs are in later. The next runs of thousands of jobs would be on more pages than
+	// the processor keeps track of.
+	near  [8]run
+	later []run
+	job   *job
+	s     *stream
 	// index is that of its span.
 	index int
 	// cancel ends the stream.
@@ -99,45 +100,75 @@ func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ erro
 			s.found += h.runs[0].records
 			h.printed = h.runs[0].end
 			next = h.runs[0].next
-			h.runs = h.runs[1:]
+			h.dropRun()
 			more = mayJoin && len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
 		}
-		var err error
-		if s.put == nil {
-			err = s.out.write(h.text[start:h.printed])
-		} else {
-			err = s.put(waiting[0].stream, h.text[start:h.printed], next)
+		s.due = append(s.due, dueLines{h.text[start:h.printed], waiting[0].stream, next})
+		if len(h.runs) == 0 || s.isComplete() {
+			return true, s.printDue()
 		}
-		if err != nil || len(h.runs) == 0 || s.isComplete() {
+		waiting.replace(0, turn{h.runs[0].timestamp, waiting[0].stream})
+		if len(s.due) < mostDue {
+			continue
+		}
+		if err := s.printDue(); err != nil {
 			return true, err
 		}
-		h.prefetch()
-		waiting.replace(0, turn{h.runs[0].timestamp, waiting[0].stream})
 	}
-	return false, nil
+	return false, s.printDue()
 }
 
-// prefetch loads the next lines into the processor's cache together. It can't foresee the reads of dozens of texts, and
-// would wait for each line.
-func (h *head) prefetch() {
-	const cacheLine, ahead, runsAhead = 64, 1024, 12
-	if h.runs[0].end <= h.cached {
-		return
+// dueLines are lines whose turn has come. They end the records of a stream below the offset next.
+type dueLines struct {
+	text   []byte
+	stream int
+	next   int64
+}
+
+const mostDue = 256
+
+// printDue prints the lines that are due. It first loads all of them into the processor's cache together. The processor can't
+// foresee the reads of dozens of texts, and would wait for each line.
+func (s *Search) printDue() (err error) {
+	const cacheLine, ahead = 64, 256
+	due := s.due
+	s.due = due[:0]
+	for _, lines := range due {
+		start := lines.text[:min(len(lines.text), ahead)]
+		for i := len(start) - 1; i >= 0; i -= cacheLine {
+			s.sum += start[i]
+		}
+		if len(start) > 0 {
+			s.sum += start[0]
+		}
 	}
-	h.cached = min(h.printed+ahead, len(h.text))
-	for i := h.printed; i < h.cached; i += cacheLine {
-		h.sum += h.text[i]
+	for i := 0; i < len(due) && err == nil; i++ {
+		if lines := &due[i]; s.put == nil {
+			err = s.out.write(lines.text)
+		} else {
+			err = s.put(lines.stream, lines.text, lines.next)
+		}
 	}
-	for i := 0; i < min(len(h.runs), runsAhead); i += cacheLine / runSize {
-		h.sum += byte(h.runs[i].end)
+	return err
+}
+
+func (h *head) dropRun() {
+	h.runs = h.runs[1:]
+	if len(h.runs) == 0 {
+		h.loadRuns()
 	}
+}
+
+func (h *head) loadRuns() {
+	h.runs = h.near[:copy(h.near[:], h.later)]
+	h.later = h.later[len(h.runs):]
 }
 
 // begin makes a job the current one. It is nil after the last.
 func (h *head) begin(j *job) {
 	if h.job = j; j != nil {
-		h.runs, h.text, h.printed = j.runs, j.text, 0
-		h.cached = 0
+		h.later, h.text, h.printed = j.runs, j.text, 0
+		h.loadRuns()
 		if h.s.opts.Tail == nil || !h.s.isFirstRound { // takeTail has counted them
 			h.s.failures.add(j.failures)
 		}
@@ -199,7 +230,7 @@ func (h *head) endLines() error {
 	for _, err := range h.job.notes {
 		h.s.report(h.s.at, err)
 	}
-	h.s.at.next, h.runs, h.text = h.job.next, nil, nil
+	h.s.at.next, h.later, h.text = h.job.next, nil, nil
 	h.job.free()
 	if h.s.opts.Limit > 0 { // the output may end before the next record of this partition
 		return nil

@@ -89,6 +89,9 @@ type Search struct {
 	positions  map[positionKey]*position
 	found      int64
 	incomplete bool
+	// due and sum are for printDue. Without sum, the compiler would drop the reads that load the lines.
+	due []dueLines
+	sum byte
 	// follows is set if another round will come. listing has the last report about all partitions.
 	follows bool
 	listing position

@@ -48,6 +48,9 @@ type Reader interface {
 	// Read returns the first part of the selected records, with about size bytes. They must end at State.End or before.
 	// It leaves as much work as it can to Part.Batches, which can run beside the next call.
 	Read(ctx context.Context, only logstore.Selection, size int) (Part, error)
+	// ReadAhead says that each Read will go on where the last one has ended, until the context ends. A cluster may then fetch
+	// size bytes at a time, and keep them for later calls. ReadAhead doesn't wait.
+	ReadAhead(ctx context.Context, size int)
 }
 
 // A Part is a piece of a log. It may also have records that weren't selected.
@@ -61,9 +64,6 @@ type Part struct {
 	// Batches decodes the batches with d. It yields an error for each one that it can't decode, and the loop can continue.
 	// It may be used only once, and the records are valid only within the loop.
 	Batches func(d *batch.Decoding) iter.Seq2[*batch.Records, error]
-	// FetchNext, unless it is nil, tells the source that about size bytes from Next on may be read before the context ends.
-	// It doesn't wait.
-	FetchNext func(ctx context.Context, size int)
 }
 
 // AwaitLogs returns the logs of a Watcher when all are available, or after a timeout.

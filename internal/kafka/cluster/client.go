@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,6 +25,7 @@ type Client struct {
 	seeds  []string
 	id     string
 
+	listing      atomic.Pointer[Metadata]
 	offered      offered
 	peers        *Peers
 	coordinators coordinators
@@ -34,6 +36,23 @@ type Client struct {
 
 // Dial connects to the cluster that has some brokers. One of them must answer.
 func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, error) {
+	return dial(ctx, brokers, config, []string{})
+}
+
+// DialAndList is like Dial, but saves a round trip for a caller that needs all topics next: see TakeListing. Several brokers aren't
+// asked for them, because all are asked at once, and the list can be long.
+func DialAndList(ctx context.Context, brokers []string, config login.Config) (*Client, error) {
+	if len(brokers) > 1 {
+		return Dial(ctx, brokers, config)
+	}
+	return dial(ctx, brokers, config, nil)
+}
+
+// TakeListing returns what Metadata would have returned during DialAndList, or nil. It does so only once.
+func (c *Client) TakeListing() *Metadata { return c.listing.Swap(nil) }
+
+// dial asks the brokers for some topics, or for all if names is nil.
+func dial(ctx context.Context, brokers []string, config login.Config, names []string) (*Client, error) {
 	if failed, ok := errors.AsType[*login.Error](config.Prepare(ctx, brokers[0])); ok {
 		return nil, loginError(brokers[0], failed)
 	}
@@ -46,7 +65,7 @@ func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, 
 		Timeout:   cmp.Or(config.Timeout, 30*time.Second),
 		Throttled: c.noteThrottle,
 	})
-	if err := c.identify(ctx); err != nil {
+	if err := c.identify(ctx, names); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -54,7 +73,7 @@ func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, 
 }
 
 // identify takes the cluster's ID and versions from the first broker that answers.
-func (c *Client) identify(ctx context.Context) (err error) {
+func (c *Client) identify(ctx context.Context, names []string) (err error) {
 	ctx, cancel := timelimit.WithTimeout(ctx, cmp.Or(c.config.Timeout, 15*time.Second))
 	defer cancel()
 	type result struct {
@@ -65,7 +84,7 @@ func (c *Client) identify(ctx context.Context) (err error) {
 	results := make(chan result, len(c.seeds))
 	for _, seed := range c.Seeds() {
 		go func() {
-			metadata, err := c.describeSeed(ctx, seed)
+			metadata, err := c.describeSeed(ctx, seed, names)
 			results <- result{seed, metadata, err}
 		}()
 	}
@@ -76,7 +95,9 @@ func (c *Client) identify(ctx context.Context) (err error) {
 			c.offered.versions = c.pool.Broker(r.seed.Address).Versions()
 			c.offered.asked = time.Now()
 			c.peers.AskFirst(r.seed)
-			c.peers.Set(brokersOf(r.metadata))
+			if m := c.noteMetadata(r.metadata); names == nil {
+				c.listing.Store(&m)
+			}
 			return nil
 		}
 		if err == nil || IsUnanswered(err) { // a wrong password says more than a broker that is down
@@ -86,9 +107,9 @@ func (c *Client) identify(ctx context.Context) (err error) {
 	return err
 }
 
-// describeSeed asks a broker for the ID and the brokers of its cluster.
-func (c *Client) describeSeed(ctx context.Context, seed Broker) (*kmsg.MetadataResponse, error) {
-	metadata, err := metadataRequest([]string{}).RequestWith(ctx, c.direct(seed))
+// describeSeed asks a broker for the ID, the brokers and some topics of its cluster.
+func (c *Client) describeSeed(ctx context.Context, seed Broker, names []string) (*kmsg.MetadataResponse, error) {
+	metadata, err := metadataRequest(names).RequestWith(ctx, c.direct(seed))
 	if versions := c.pool.Broker(seed.Address).Versions(); versions != nil {
 		err = cmp.Or(checkVersions(versions), err)
 	}

@@ -41,8 +41,9 @@ func (f *Fetched) hasBatch() bool {
 	return len(f.Batches) >= lengthEnd && len(f.Batches)-lengthEnd >= int(binary.BigEndian.Uint32(f.Batches[lengthAt:]))
 }
 
-// Fetches of up to sharedFetchBytes share a request, which asks for at most sharedFetchesBytes.
-const sharedFetchBytes, sharedFetchesBytes = 1 << 20, 4 << 20
+// Fetches of up to sharedFetchBytes share a request, which asks for at most sharedFetchesBytes. For a larger one, copying its
+// part of the answer would cost more than a request.
+const sharedFetchBytes, sharedFetchesBytes = 256 << 10, 4 << 20
 
 // wanted is a fetch in a queue.
 type wanted struct {
@@ -109,16 +110,26 @@ func (c *Client) fetchOnce(ctx context.Context, w wanted, since time.Time) (_ Fe
 	f.throttle = time.Duration(resp.(*kmsg.FetchResponse).ThrottleMillis) * time.Millisecond
 	wasShared = len(p.request.parts) > 1
 	f.Recycle = p.request.call.Recycler()
-	if !wasShared {
-		return f, false, err
+	if own := f.Batches; wasShared {
+		f.Recycle = func() { recycle.Put(own) }
 	}
-	own := recycle.Clone(f.Batches) // a slow reader must not keep the records of others in memory
-	if int(p.request.copied.Add(1)) == len(p.request.parts) {
-		f.Recycle()
+	return f, wasShared, err
+}
+
+// detachFetched gives each partition in the answer to a shared fetch its own memory. A slow reader must not keep the records of others.
+func (r *sharedRequest[T]) detachFetched(resp kmsg.Response) bool {
+	r.queue.mu.Lock()
+	isShared := len(r.parts) > 1
+	r.queue.mu.Unlock()
+	if !isShared {
+		return false
 	}
-	f.Batches = own
-	f.Recycle = func() { recycle.Put(own) }
-	return f, true, err
+	for _, t := range resp.(*kmsg.FetchResponse).Topics {
+		for i := range t.Partitions {
+			t.Partitions[i].RecordBatches = recycle.Clone(t.Partitions[i].RecordBatches)
+		}
+	}
+	return true
 }
 
 // fetched returns the part of an answer that is about one partition.

@@ -102,12 +102,17 @@ func (c *Client) metadata(ctx context.Context, from kmsg.Requestor, peer string,
 	if id := text(resp.ClusterID); id != c.id {
 		return Metadata{}, fmt.Errorf("%w: its ID is %s, not %s", ErrOtherCluster, id, c.id)
 	}
+	return c.noteMetadata(resp), nil
+}
+
+// noteMetadata takes the brokers from an answer, and returns its content.
+func (c *Client) noteMetadata(resp *kmsg.MetadataResponse) Metadata {
 	m := Metadata{Brokers: brokersOf(resp), Topics: make(map[string]Topic, len(resp.Topics)), controller: resp.ControllerID}
 	c.peers.Set(m.Brokers)
 	for i := range resp.Topics {
 		m.Topics[text(resp.Topics[i].Topic)] = c.newTopic(&resp.Topics[i])
 	}
-	return m, nil
+	return m
 }
 
 // metadataInParts is for more names than fit into a request.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -150,13 +149,23 @@ func (q *queue[T]) advance(mayLinger bool) {
 	switch {
 	case len(q.sent) == 0, isUrgent:
 		q.start()
-	case len(q.sent) >= mostSmall:
+	case q.smallInFlight() >= mostSmall:
 	case !mayLinger, linger < 500*time.Microsecond: // no timer is that exact
 		q.start()
 	case !q.lingering:
 		q.lingering = true
 		time.AfterFunc(linger, q.endLinger)
 	}
+}
+
+// smallInFlight returns how many requests in flight could have had more parts.
+func (q *queue[T]) smallInFlight() (n int) {
+	for _, r := range q.sent {
+		if q.kind != wire.Fetch || !r.parts[0].isUrgent {
+			n++
+		}
+	}
+	return n
 }
 
 func (q *queue[T]) start() {
@@ -166,6 +175,9 @@ func (q *queue[T]) start() {
 	started := wire.Request{Request: r, Kind: q.kind, Wait: longestWait}
 	if q.byName {
 		started.Request = byName{r, withIDs}
+	}
+	if q.kind == wire.Fetch {
+		started.Detach = r.detachFetched
 	}
 	if q.kind == wire.Produce && len(q.sent) > 0 {
 		started.After = q.sent[len(q.sent)-1].call
@@ -224,8 +236,6 @@ type sharedRequest[T any] struct {
 	queue *queue[T]
 	call  *wire.Call
 	parts []*part[T]
-	// copied counts the parts that no longer need the bytes of the answer.
-	copied atomic.Int32
 }
 
 // AppendTo implements kmsg.Request. It holds the lock, so that the bytes of an abandoned part are never read.

@@ -36,6 +36,9 @@ type Request struct {
 	After *Call
 	// Wait is how long the request allows the broker to delay its answer.
 	Wait time.Duration
+	// Detach, unless it is nil, gets the answer before the next one is read. It reports whether it has copied all bytes of the
+	// answer that are needed.
+	Detach func(kmsg.Response) bool
 }
 
 // A Call is a request on its way.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/base/recycle"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -227,6 +229,10 @@ func (c *conn) read() error {
 		resp, err := decodeResponse(frame, call.req.Request, call.correlationID)
 		if err != nil {
 			return err
+		}
+		if detach := call.req.Detach; detach != nil && detach(resp) {
+			recycle.Put(frame)
+			frame = nil
 		}
 		c.answer(call, resp, frame)
 	}

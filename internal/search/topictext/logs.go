@@ -136,7 +136,7 @@ func (t *Text) checkLogs() error {
 // eachLog calls f for all logs, several at a time.
 func (t *Text) eachLog(ctx context.Context, f func(context.Context, *log) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(max(t.all.Info.Readers, t.all.Info.SmallReads/4)) // each may hold a whole fetch
+	g.SetLimit(max(t.all.Info.Readers, min(t.all.Info.SmallReads, 64))) // each may hold a whole fetch
 	for i := range t.logs {
 		g.Go(func() error {
 			if err := ctx.Err(); err != nil {

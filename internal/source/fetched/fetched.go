@@ -88,6 +88,7 @@ func UnavailableIf(err, cause error) error {
 type Fetcher interface {
 	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
 	Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, Batches, error)
+	ReadAhead(ctx context.Context, size int)
 }
 
 // Batches are the bytes of fetched batches.
@@ -95,8 +96,6 @@ type Batches struct {
 	Bytes []byte
 	// Release, unless it is nil, may be called once when nobody uses Bytes any more.
 	Release func()
-	// FetchNext is that of source.Part.
-	FetchNext func(ctx context.Context, size int)
 }
 
 // fetchedLog is the log of a partition of a cluster.
@@ -154,5 +153,5 @@ func (l *fetchedLog) Read(ctx context.Context, only logstore.Selection, size int
 			}
 		}
 	}
-	return source.Part{Next: header.Next, LogStart: header.LogStart, Bytes: header.Size, Batches: decode, FetchNext: batches.FetchNext}, nil
+	return source.Part{Next: header.Next, LogStart: header.LogStart, Bytes: header.Size, Batches: decode}, nil
 }

@@ -211,3 +211,6 @@ func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (sour
 	}
 	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}, err
 }
+
+// ReadAhead implements source.Reader. It leaves that to the disk.
+func (dirLog) ReadAhead(context.Context, int) {}

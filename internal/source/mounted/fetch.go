@@ -91,3 +91,6 @@ func (f fetcher) Fetch(_ context.Context, offset int64, _ int) (header tree.Fetc
 	}
 	return header, batches, fetchError(errors.Join(err, file.Close()))
 }
+
+// ReadAhead implements fetched.Fetcher. It does nothing, because the mount chooses the sizes.
+func (fetcher) ReadAhead(context.Context, int) {}

@@ -99,11 +99,7 @@ func (s *Store) refresh(ctx context.Context, names []string) error {
 		return err
 	}
 	s.confirmDeleted(ctx, s.catalog.missing(names, m))
-	for name, found := range m.Topics {
-		if found.Err == nil {
-			s.update(name, found, asked)
-		}
-	}
+	s.updateAll(m, asked)
 	if len(names) != 1 {
 		return nil
 	}
@@ -111,6 +107,25 @@ func (s *Store) refresh(ctx context.Context, names []string) error {
 		return fmt.Errorf("%s: %w", names[0], logstore.ErrUnknownTopic)
 	}
 	return err
+}
+
+// readFirstTopics is like refresh for all topics, for a store that knows none yet. It waits for the cluster.
+func (s *Store) readFirstTopics(ctx context.Context) error {
+	m := s.client.TakeListing()
+	if m == nil {
+		return s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) })
+	}
+	s.setBrokers(m.Brokers)
+	s.updateAll(*m, s.started)
+	return nil
+}
+
+func (s *Store) updateAll(m cluster.Metadata, asked time.Time) {
+	for name, found := range m.Topics {
+		if found.Err == nil {
+			s.update(name, found, asked)
+		}
+	}
 }
 
 // missing returns the known topics that an answer should have, but doesn't.

@@ -323,3 +323,5 @@ func (c *fakeCluster) LogSize(ctx context.Context, r cluster.Replica) (size int6
 	}
 	return size, err
 }
+
+func (*fakeCluster) TakeListing() *cluster.Metadata { return nil }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/kafka/cluster"
 )
 
@@ -112,5 +113,14 @@ func (c extent) since(offset int64) extent {
 		c.batches, c.size = c.batches[len(b):], c.size-int64(len(b))
 	}
 	c.from = offset
+	return c
+}
+
+// detach returns a copy with memory of its own, and releases the lease.
+func (c extent) detach() extent {
+	defer c.lease.release()
+	own := recycle.Clone(c.batches)
+	c.batches = own
+	c.lease = newLease(func() { recycle.Put(own) })
 	return c
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // fetcher implements fetched.Fetcher. It fetches ahead while each call goes on where the last one has ended. If many
-// other partitions are read at the same time, it does so only if it is asked to.
+// other partitions are read at the same time, it does so only after ReadAhead, with one fetch at a time.
 type fetcher struct {
 	p *Partition
 	// skipsCache is that of its fetchAhead.
@@ -28,8 +28,10 @@ type fetcher struct {
 	rest       extent
 	truncation *partition.Truncation
 	ahead      fetchAhead
-	share      trafficShare
-	idle       *time.Timer
+	// room is the size that the reader has given to ReadAhead.
+	room  int
+	share trafficShare
+	idle  *time.Timer
 }
 
 func (s *Store) newFetcher(p *Partition) *fetcher {
@@ -48,7 +50,7 @@ func (f *fetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, er
 // Fetch implements fetched.Fetcher.
 func (f *fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, fetched.Batches, error) {
 	c, err := f.read(ctx, offset, maxBytes)
-	batches := fetched.Batches{Bytes: c.batches, Release: c.lease.release, FetchNext: f.fetchNext}
+	batches := fetched.Batches{Bytes: c.batches, Release: c.lease.release}
 	return f.p.fetchHeader(c), batches, fetched.UnavailableIf(err, source.ErrTimeout)
 }
 
@@ -71,9 +73,9 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 			return c, err
 		}
 		f.rest = c.since(offset)
-	}
-	if f.ahead.taken == 0 { // thousands of partitions must not each keep an extent that isn't counted
-		maxBytes = math.MaxInt
+		if f.ahead.taken == 0 && f.rest.size > int64(f.room) { // thousands of partitions must not each keep an extent that isn't counted
+			maxBytes = math.MaxInt
+		}
 	}
 	c, f.rest = f.rest.cut(maxBytes)
 	if f.rest.from == f.rest.next { // the caller takes over the lease
@@ -102,14 +104,19 @@ func (f *fetcher) nextExtent(ctx context.Context, offset int64, maxBytes int) (e
 	return c, nil
 }
 
-// fetchNext implements source.Part.FetchNext.
-func (f *fetcher) fetchNext(ctx context.Context, size int) {
+// ReadAhead implements fetched.Fetcher. The next fetch begins when half of the last one is left.
+func (f *fetcher) ReadAhead(ctx context.Context, size int) {
 	if !f.mu.TryLock() {
 		return
 	}
 	defer f.mu.Unlock()
-	if f.ahead.extents > 0 && len(f.ahead.parts) == 0 && f.rest.from == f.rest.next {
-		f.ahead.fetchNext(ctx, f.rest.next, f.ownSize(f.rest.next, size))
+	f.room = size
+	if f.ahead.extents == 0 || len(f.ahead.parts) > 0 || f.rest.size > int64(size/2) {
+		return
+	}
+	f.ahead.fetchNext(ctx, f.rest.next, f.ownSize(f.rest.next, 1))
+	if len(f.ahead.parts) > 0 && f.rest.size > 0 {
+		f.rest = f.rest.detach() // another fetch can use the memory of what was read
 	}
 }
 
@@ -127,7 +134,8 @@ func (f *fetcher) ownSize(offset int64, maxBytes int) int {
 		return f.ahead.fetchSize(offset, math.MaxInt64, maxBytes)
 	}
 	// In a request that it shares with other partitions, a fetch gets nothing if its first batch doesn't fit.
-	return max(maxBytes, int(min(f.p.topic.fetchedBatchBytes.Load()*9/8, aheadBytes)))
+	batchBytes := int(min(f.p.topic.fetchedBatchBytes.Load()*9/8, aheadBytes))
+	return max(maxBytes, batchBytes, min(f.room, f.p.s.searchWindow.largestFetch()))
 }
 
 // freeWhenIdle frees the extents if no call comes for a while, so that other readers can fetch ahead.

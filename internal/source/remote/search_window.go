@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"math"
 	"sync"
 	"time"
 
@@ -14,8 +13,6 @@ import (
 const (
 	// windowTime is for about how long the fetches in flight may keep the network busy. Each of them has a time limit.
 	windowTime = 1600 * time.Millisecond
-	// rateTime is about how long an answer counts for the rate.
-	rateTime = windowTime / 4
 	// wholeWindow is the weight of a fetch that would take windowTime.
 	wholeWindow = 1 << 20
 )
@@ -27,9 +24,9 @@ type searchWindow struct {
 	turn, room *semaphore.Weighted
 
 	mu sync.Mutex
-	// perSecond is the rate in bytes at the time of the last answer.
+	// arrived is the size of all answers, and perSecond their rate in bytes.
+	arrived   int64
 	perSecond float64
-	answered  time.Time
 }
 
 func newSearchWindow() *searchWindow {
@@ -45,9 +42,24 @@ func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int
 	}
 	defer w.room.Release(weight)
 	begun := time.Now()
+	before, _ := w.state()
 	c, err := p.readMaybeCaching(ctx, offset, maxBytes, skipsCache)
-	w.note(c.size, time.Since(begun))
+	w.note(before, c.size, time.Since(begun))
 	return c, err
+}
+
+// state returns how many bytes have arrived, and how many may be in flight.
+func (w *searchWindow) state() (arrived int64, size float64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.arrived, max(w.perSecond*windowTime.Seconds(), 1)
+}
+
+// largestFetch returns the size up to which a fetch may ask for more than its reader needs now.
+func (w *searchWindow) largestFetch() int {
+	const least = 64 << 10
+	_, size := w.state()
+	return max(int(size)/fetched.Readers(), least)
 }
 
 func (w *searchWindow) acquire(ctx context.Context, bytes int) (weight int64, _ error) {
@@ -55,18 +67,20 @@ func (w *searchWindow) acquire(ctx context.Context, bytes int) (weight int64, _ 
 		return 0, err
 	}
 	defer w.turn.Release(1)
-	w.mu.Lock()
-	share := float64(bytes) / max(w.perSecond*windowTime.Seconds(), 1)
-	w.mu.Unlock()
-	weight = int64(wholeWindow * min(share, 1/float64(fetched.Readers())))
+	_, size := w.state()
+	weight = int64(wholeWindow * min(float64(bytes)/size, 1/float64(fetched.Readers())))
 	return weight, w.room.Acquire(ctx, weight)
 }
 
-// note adds an answer to the rate.
-func (w *searchWindow) note(bytes int64, took time.Duration) {
+// note adds an answer. The rate is that of all answers since its fetch began, when some bytes had arrived. A quick fetch may just
+// have had few others beside it, so it can't lower the rate.
+func (w *searchWindow) note(before, bytes int64, took time.Duration) {
+	const shortest, quick = 20 * time.Millisecond, 250 * time.Millisecond
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	kept := math.Exp(-time.Since(w.answered).Seconds() / rateTime.Seconds())
-	w.perSecond = w.perSecond*kept + float64(bytes)/max(took, rateTime).Seconds()
-	w.answered = time.Now()
+	w.arrived += bytes
+	rate := float64(w.arrived-before) / max(took, shortest).Seconds()
+	if took > quick || rate > w.perSecond {
+		w.perSecond = rate
+	}
 }

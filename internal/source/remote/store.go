@@ -84,13 +84,13 @@ const (
 	indexesMemory = 16 << 20
 	locatedMemory = 16 << 20
 	fetchMemory   = 56 << 20
-	nextMemory    = 72 << 20
+	nextMemory    = 96 << 20
 	// decodePerCore is for decoding ahead. All cores together get at most an eighth of the memory for decoding.
 	decodePerCore = 3 << 20
 )
 
 // smallReads is source.Info.SmallReads.
-const smallReads = 256
+const smallReads = 2048
 
 // Open reads the topics of a cluster. It closes the client with the store, or if it fails.
 func Open(ctx context.Context, client Client, opts source.Options) (*Store, error) {
@@ -116,7 +116,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: s.newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
-	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {
+	if err = s.readFirstTopics(ctx); err == nil {
 		err = s.checkAdvertised(ctx)
 	}
 	if err != nil {
