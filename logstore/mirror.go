@@ -202,7 +202,7 @@ func (m *Mirror) Configure(name, id string, settings map[string]string) error {
 // the mirror is opened again.
 func (m *Mirror) Sync() error {
 	var g errgroup.Group
-	g.SetLimit(16) // they share commits of the file system's journal
+	g.SetLimit(32) // they share commits of the file system's journal
 	changed := false
 	for _, p := range m.s.catalog.all() {
 		if p.log.Durable() == p.EndOffset() && p.Offline() == nil {

@@ -195,7 +195,7 @@ func (s *Store) Close() error {
 		s.noticeAbsence() // so that no log writes into another directory
 	}
 	var g errgroup.Group
-	g.SetLimit(16)
+	g.SetLimit(32)
 	parts := s.catalog.all()
 	for _, p := range parts {
 		g.Go(p.close)

@@ -179,6 +179,8 @@ func mirrorCluster(c *cli.Context, dir string, opts mirror.Options, keep *layout
 		opts.Bucket = bucket
 		return mirrorError(c, withBucketStore(ctx, bucket, storeOpts, follow))
 	}
+	daemon.AddProcessors()
+	daemon.CollectSooner()
 	return mirrorError(c, retryIfFull(ctx, opts.Log, func() error {
 		store, err := logstore.OpenMirror(dir, storeOpts)
 		if err != nil {
@@ -220,26 +222,21 @@ func mirrorLogLevel(c *cli.Context) string {
 }
 
 func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, error) {
-	dial, err := clusterDialer(c, log)
+	client, err := clusterToDial(c, log)
 	if err != nil {
 		return nil, err
 	}
-	return dial(ctx)
+	return cluster.Dial(ctx, client.brokers, client.login)
 }
 
-// clusterDialer checks the address and the flags for logging in, and returns a function that connects.
-func clusterDialer(c *cli.Context, log *slog.Logger) (func(context.Context) (*cluster.Client, error), error) {
+// clusterToDial checks the address and the flags for logging in.
+func clusterToDial(c *cli.Context, log *slog.Logger) (*clusterClient, error) {
 	client, err := loggedInClient(c, log)
-	if err != nil {
-		return nil, err
-	}
-	if client == nil {
+	if err == nil && client == nil {
 		_, err := cluster.ParseAddress(c.Args().First())
 		return nil, usage("%v", err)
 	}
-	return func(ctx context.Context) (*cluster.Client, error) {
-		return cluster.Dial(ctx, client.brokers, client.login)
-	}, nil
+	return client, err
 }
 
 // mirrorOptions parses the flags. keep is nil without --keep.

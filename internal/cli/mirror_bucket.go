@@ -140,14 +140,18 @@ func limitMemory(ctx context.Context) {
 // connectMirror connects to the cluster. If the target is a bucket, it opens that meanwhile.
 func connectMirror(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, *mirror.Bucket, error) {
 	if !location.IsBucket(c.Args().Get(1)) {
-		client, err := dialCluster(ctx, c, log)
+		from, err := clusterToDial(c, log)
+		if err != nil {
+			return nil, nil, err
+		}
+		client, err := cluster.DialAndList(ctx, from.brokers, from.login)
 		return client, nil, err
 	}
 	opts, err := spoolOptions(c, log)
 	if err != nil {
 		return nil, nil, err
 	}
-	dial, err := clusterDialer(c, log)
+	from, err := clusterToDial(c, log)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -155,7 +159,7 @@ func connectMirror(ctx context.Context, c *cli.Context, log *slog.Logger) (*clus
 	defer fail(nil)
 	dialed := make(chan *cluster.Client)
 	go func() {
-		client, err := dial(ctx)
+		client, err := cluster.Dial(ctx, from.brokers, from.login)
 		if err != nil {
 			fail(err)
 		}

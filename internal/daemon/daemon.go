@@ -114,7 +114,7 @@ func LimitMemory(decode int64) {
 }
 
 // AddProcessors lets a small machine run more goroutines at once than it has cores. A goroutine that waits for a
-// FUSE request keeps its processor for a while, and a core would idle although there are batches to decode. The
+// FUSE request or a sync keeps its processor for a while, and a core would idle although there is work. The
 // variable GOMAXPROCS and the CPU limit of a container override this.
 func AddProcessors() {
 	const least = 4

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +43,7 @@ func (w *world) awaitHelper() []int32 {
 func (w *world) helped() (numbers []int32) {
 	for r := range w.m.topics.Load().replicas {
 		r.mu.Lock()
-		if r.fetcher != nil && r.fetcher == r.fetcher.helper {
+		if r.fetcher != nil && slices.Contains(r.fetcher.helpers[:], r.fetcher) {
 			numbers = append(numbers, r.id.Number)
 		}
 		r.mu.Unlock()
@@ -98,7 +99,7 @@ func TestHelperSharesBacklog(t *testing.T) {
 				logs := w.createBacklog()
 				w.start()
 				helped := w.awaitHelper()
-				if len(helped) == 0 || len(helped) > backlogPartitions/2 {
+				if len(helped) == 0 || len(helped) > backlogPartitions*mostHelpers/(mostHelpers+1) {
 					w.t.Fatalf("the helper has %v", helped)
 				}
 				change(w, logs[helped[0]])

@@ -36,6 +36,15 @@ func (c *identified) Metadata(ctx context.Context) (cluster.Metadata, error) {
 	return m, err
 }
 
+// TakeListing implements Cluster.
+func (c *identified) TakeListing() *cluster.Listing {
+	l := c.Cluster.TakeListing()
+	if l != nil {
+		c.identify(l.Topics)
+	}
+	return l
+}
+
 // FindTopics implements Cluster.
 func (c *identified) FindTopics(ctx context.Context, b cluster.Broker, names []string) (map[string]cluster.Topic, error) {
 	topics, err := c.Cluster.FindTopics(ctx, b, names)

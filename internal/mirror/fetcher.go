@@ -49,14 +49,19 @@ type fetcher struct {
 }
 
 // fetchers are those of one broker. The fast one has all replicas that need no other.
-type fetchers struct{ fast, slow, helper *fetcher }
+type fetchers struct {
+	fast, slow *fetcher
+	helpers    [mostHelpers]*fetcher
+}
 
 // newFetcher returns the fast fetcher of a broker.
 func newFetcher(m *Mirror, b cluster.Broker) *fetcher {
 	all := new(fetchers)
 	all.fast = all.newFetcher(m, b)
 	all.slow = all.newFetcher(m, b)
-	all.helper = all.newFetcher(m, b)
+	for i := range all.helpers {
+		all.helpers[i] = all.newFetcher(m, b)
+	}
 	return all.fast
 }
 
@@ -108,20 +113,24 @@ func (f *fetcher) setApplied(answered time.Time) {
 func (all *fetchers) run(ctx context.Context) {
 	var others sync.WaitGroup
 	others.Go(func() { all.slow.keepFetching(ctx) })
-	others.Go(func() { all.helper.keepFetching(ctx) })
+	for _, helper := range all.helpers {
+		others.Go(func() { helper.keepFetching(ctx) })
+	}
 	all.fast.keepFetching(ctx)
 	others.Wait()
 }
 
 func (f *fetcher) keepFetching(ctx context.Context) {
 	defer f.writeback.Wait()
-	defer f.session.Close()
+	defer f.m.closing.Go(f.session.Close)
 	pauses := cluster.Backoff{First: firstPause, Most: 2 * time.Second}
 	for ctx.Err() == nil {
-		f.readLeaderEnds(ctx)
 		f.updateSession()
+		var asking sync.WaitGroup
+		asking.Go(func() { f.readLeaderEnds(ctx) }) // in the same round trip as the fetch
 		f.releaseHeld()
 		if len(f.replicas) == len(f.held) {
+			asking.Wait()
 			f.setState(time.Time{}, nil)
 			sleep(ctx, f.idlePause(), f.wake)
 			continue
@@ -130,6 +139,7 @@ func (f *fetcher) keepFetching(ctx context.Context) {
 		before := f.m.clock.Now()
 		answers, err := f.session.Fetch(ctx, f.m.fetchBytes())
 		took := f.m.clock.Now().Sub(before)
+		asking.Wait()
 		wasSlow := took > slowFetch && len(f.behind) > 0
 		switch {
 		case err == nil:
@@ -212,7 +222,7 @@ func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
 	f.recordMissed(answers)
 	var full atomic.Bool
 	var g errgroup.Group
-	g.SetLimit(16) // some answers need a sync
+	g.SetLimit(32) // some answers need a sync
 	for i := range answers {
 		a, r := &answers[i], f.replicas[answers[i].Partition]
 		g.Go(func() error {

@@ -147,7 +147,7 @@ func (p *poller) report(before pollState, poll *poll) {
 	if before.isWaiting() && poll.failed == nil && stored.wanted == before.wanted {
 		p.m.steps.Add(1)
 		p.m.advanced.send()
-		p.m.outdated.send() // in a single run, the topics wait for the groups
+		p.m.outdated.send() // in a single run, the topics may need more records now
 	}
 }
 

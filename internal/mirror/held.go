@@ -78,7 +78,7 @@ func (r *replica) hasReached(offset int64, at time.Time) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.completeAsked.After(at) || r.confirmed && r.next() >= r.end() && r.fetcher.lastAsked().After(at) {
+	if r.hasAllAfter(at) {
 		return true
 	}
 	if r.isFinished() && !r.stopped {

@@ -75,7 +75,7 @@ func (r *replica) leaderEndProblem() error {
 	return nil
 }
 
-// askForLeaderEnd makes the fetcher ask where a log ends before the next fetch. The replica needn't be assigned to it.
+// askForLeaderEnd makes the fetcher ask where a log ends, beside the next fetch. The replica needn't be assigned to it.
 func (f *fetcher) askForLeaderEnd(r *replica, epoch int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

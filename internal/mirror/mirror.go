@@ -2,9 +2,9 @@
 //
 // Each partition has a replica, and each broker a fetcher. These goroutines work together:
 //
-//	topics.go     reads the metadata, adds topics, sets them aside (aside.go), and assigns replicas to their leaders' fetchers
+//	topics.go     reads the metadata (metadata.go), adds topics, sets them aside (aside.go), and assigns replicas to fetchers
 //	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go, writeback.go)
-//	slow.go       gives partitions in tiered storage a second fetcher; backlog.go adds one for a backlog
+//	slow.go       gives partitions in tiered storage a second fetcher; backlog.go adds more for a backlog
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
 //	describe.go   saves the configuration of the cluster (settings.go), applies delayed changes (delay.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
@@ -39,6 +39,8 @@ import (
 // Cluster has the methods of cluster.Client that a mirror needs.
 type Cluster interface {
 	ID() string
+	Connect(b cluster.Broker, connections int)
+	TakeListing() *cluster.Listing
 	Metadata(context.Context) (cluster.Metadata, error)
 	FindTopics(context.Context, cluster.Broker, []string) (map[string]cluster.Topic, error)
 	TopicConfigs(ctx context.Context, names []string, found func(string, cluster.TopicConfig)) error
@@ -102,6 +104,9 @@ type Mirror struct {
 	// truncating is locked for reading during a truncation, and for writing while log start offsets are applied. An
 	// offset of the history before the truncation must not delete records of the one after it.
 	truncating sync.RWMutex
+
+	// closing counts the fetch sessions that are being closed.
+	closing sync.WaitGroup
 
 	// outdated asks for new metadata, and advanced for a look at whether the mirror has caught up.
 	outdated, advanced signal
@@ -171,6 +176,7 @@ func (m *Mirror) copyCluster(ctx context.Context) error {
 		context.AfterFunc(running, func() { m.bucket.noteEnd(context.Cause(running)) })
 	}
 	err := g.Wait()
+	defer m.closing.Wait()
 	m.logNotices(true)
 	if end := (*finished)(nil); errors.As(err, &end) {
 		err = m.finish(ctx, describer, end)
@@ -181,7 +187,13 @@ func (m *Mirror) copyCluster(ctx context.Context) error {
 
 // finish completes a single run that can copy nothing more.
 func (m *Mirror) finish(ctx context.Context, d *describer, end *finished) error {
-	err := cmp.Or(end.failure, m.followLogStarts(), d.finish(ctx), m.sync())
+	deleting := m.followLogStarts()
+	var syncing errgroup.Group
+	syncing.Go(m.sync) // during the round trips for the settings
+	describing := d.finish(ctx)
+	firstSync := syncing.Wait()
+	lastSync := m.sync() // for what the describer has changed
+	err := cmp.Or(end.failure, deleting, describing, firstSync, lastSync)
 	upkeep := m.bucket.finishUpkeep(ctx)
 	if err != nil {
 		if unsaved := m.settingsProblem(); end.failure != nil && unsaved != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"klogfs/internal/backup/status"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/quota"
 	"klogfs/logstore/layout"
 )
@@ -44,3 +45,7 @@ func TestQuota(t *testing.T) {
 		}
 	})
 }
+
+func (*fakeCluster) Connect(cluster.Broker, int) {}
+
+func (*fakeCluster) TakeListing() *cluster.Listing { return nil }

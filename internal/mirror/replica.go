@@ -148,7 +148,13 @@ func (r *replica) isFinished() bool {
 
 // hasCaughtUp is like caughtUp, but also asks for the records of copied commits. The caller must hold mu.
 func (r *replica) hasCaughtUp() bool {
-	return r.caughtUp && (r.hasCommits() || r.completeAt().Sub(r.m.started) >= time.Duration(r.m.committed.Load()))
+	committed := r.m.committed.Load()
+	return r.caughtUp && (r.hasCommits() || committed == 0 || r.hasAllAfter(r.m.started.Add(time.Duration(committed-1))))
+}
+
+// hasAllAfter reports whether the log has all that the leader had for a fetch that began after a time. The caller must hold mu.
+func (r *replica) hasAllAfter(at time.Time) bool {
+	return r.completeAsked.After(at) || r.confirmed && r.next() >= r.end() && r.fetcher.lastAsked().After(at)
 }
 
 func (r *replica) hasCommits() bool { return r.log.TopicPartition().Topic == layout.GroupsTopic }
@@ -269,8 +275,10 @@ func (r *replica) advance(now time.Time) {
 		r.moveTo(nil)
 		if r.hasCommits() && r.m.bucket == nil {
 			r.m.committed.Store(int64(time.Since(r.m.started)))
-			r.m.outdated.send() // the other topics wait for this one
+			r.m.outdated.send() // the other topics may need more records now
 		}
+	} else if next >= end && !r.hasCaughtUp() && now.Sub(r.m.started) > time.Duration(r.m.committed.Load()) {
+		r.confirmed = false // commits have come during this fetch, and the next one must not wait for records
 	}
 }
 

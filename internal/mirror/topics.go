@@ -74,8 +74,6 @@ type topicFollower struct {
 	// asked is when the metadata was asked for that is being applied.
 	asked  time.Time
 	source groupsSource
-	// onlyCommits is set while the other topics wait for the offsets of groups.
-	onlyCommits bool
 }
 
 func newTopicFollower(m *Mirror) *topicFollower {
@@ -100,7 +98,7 @@ func (f *topicFollower) run(ctx context.Context) error {
 			f.failures.set(metadataTask, err)
 		}
 		least := f.interval() / 10
-		if f.onlyCommits { // the records wait for the next update
+		if f.opts.Once && f.expectsCommitsSoon() { // the last records wait for the next update
 			least /= 10
 		}
 		if !sleep(ctx, least, nil) || !sleep(ctx, f.interval()-least, f.outdated) {
@@ -111,12 +109,12 @@ func (f *topicFollower) run(ctx context.Context) error {
 
 // update reads the metadata and applies it.
 func (f *topicFollower) update(ctx context.Context) error {
-	f.asked = time.Now()
-	meta, err := f.cluster.Metadata(ctx)
+	meta, err := f.readMetadata(ctx)
 	if err != nil {
 		return err
 	}
 	if f.initial == nil {
+		f.connect(meta)
 		f.initial = initialPartitions(f.upToDate.lastRun(), meta)
 	}
 	listed := slices.Collect(maps.Keys(meta.Topics))
@@ -353,11 +351,9 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 		if f.fetchers[b] == nil {
 			fetcher := newFetcher(f.Mirror, b)
 			f.fetchers[b] = fetcher
-			f.fetching.Go(func() { fetcher.run(ctx) })
+			defer f.fetching.Go(func() { fetcher.run(ctx) }) // once it has all its replicas
 		}
 	}
-	// A single run needs the records of all commits, so it copies the commits first. With a bucket, they wait for the records.
-	f.onlyCommits = f.opts.Once && f.bucket == nil && f.expectsCommitsSoon()
 	for name, t := range f.next.byName {
 		f.next.partitions += len(t.replicas)
 		for i, r := range t.replicas {
@@ -368,11 +364,9 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 			if leader != nil && r.needsLeaderEnd(t.Leaders[i].Epoch) {
 				leader.askForLeaderEnd(r, t.Leaders[i].Epoch)
 			}
-			switch {
-			case f.onlyCommits && name != layout.GroupsTopic:
-			case leader != nil:
+			if leader != nil {
 				r.assign(leader, t.Leaders[i].Epoch)
-			default:
+			} else {
 				r.suspend(cmp.Or(f.next.failed[name], cluster.ErrNoLeader))
 			}
 		}

@@ -237,11 +237,34 @@ func (p *Log) scanEpochs() ([]layout.Epoch, error) {
 	return epochs, nil
 }
 
+// createEpochs writes the checkpoint of an empty log. The caller must sync the directory. A mirror may create thousands of logs
+// at once, so it begins with an empty file, as a broker does. That needs no sync of its own.
+func (p *Log) createEpochs() error {
+	if !p.Env.Mirror || len(p.epochs) > 0 {
+		return p.writeEpochs()
+	}
+	p.epochsMu.Lock()
+	defer p.epochsMu.Unlock()
+	err := layout.WriteFile(p.Env.Disk, p.Path(layout.EpochFile), nil, false)
+	p.hasEmptyEpochs = err == nil
+	return err
+}
+
 // writeEpochs writes the leader epoch checkpoint.
 func (p *Log) writeEpochs() error {
 	p.epochsMu.Lock()
 	defer p.epochsMu.Unlock()
-	return layout.ReplaceFile(p.Env.Disk, p.Path(layout.EpochFile), layout.AppendEpochs(nil, p.epochs))
+	return p.replaceEpochs(layout.AppendEpochs(nil, p.epochs))
+}
+
+// replaceEpochs makes the content of the checkpoint durable. The caller must hold epochsMu.
+func (p *Log) replaceEpochs(file []byte) error {
+	wasEmpty := p.hasEmptyEpochs
+	p.hasEmptyEpochs = false
+	if wasEmpty { // a crash can't destroy anything
+		return layout.WriteFile(p.Env.Disk, p.Path(layout.EpochFile), file, true)
+	}
+	return layout.ReplaceFile(p.Env.Disk, p.Path(layout.EpochFile), file)
 }
 
 // writeEpochsUnlocked is like writeEpochs, but the caller must not hold mu, and appends don't wait for the disk.
@@ -251,7 +274,7 @@ func (p *Log) writeEpochsUnlocked() error {
 	p.epochsMu.Lock()
 	defer p.epochsMu.Unlock()
 	p.mu.Unlock()
-	return layout.ReplaceFile(p.Env.Disk, p.Path(layout.EpochFile), file)
+	return p.replaceEpochs(file)
 }
 
 // tryWriteEpochs is like writeEpochs, but only logs an error, and reports whether it succeeded. An

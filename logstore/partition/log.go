@@ -83,6 +83,8 @@ type writer struct {
 	epochs []layout.Epoch
 	// epochsMu is locked before mu is unlocked, so that their versions reach the checkpoint in order.
 	epochsMu locks.Mutex[locks.EpochsWriting]
+	// hasEmptyEpochs, which epochsMu guards, is set while the checkpoint is the empty file of createEpochs.
+	hasEmptyEpochs bool
 	// ownEpoch is the leader epoch of the records that this store appends. epochWritten reports
 	// whether the checkpoint has it.
 	ownEpoch     int32

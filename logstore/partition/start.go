@@ -129,7 +129,13 @@ func (p *Log) TimesShortened() int64 { return p.timesShortened.Load() }
 // CreateNew creates the files of a new partition and opens the log.
 func (p *Log) CreateNew(topicID string) error {
 	close(p.ready)
-	return p.create(topicID)
+	if err := p.create(topicID); err != nil {
+		return err
+	}
+	if p.Env.Mirror { // which syncs the log directory once for all new partitions
+		p.lastNamed = p.active()
+	}
+	return nil
 }
 
 // create creates the files of an empty log.
@@ -140,7 +146,7 @@ func (p *Log) create(topicID string) error {
 	if err := layout.WritePartitionMetadata(p.Env.Disk, p.Env.Dir, topicID); err != nil {
 		return err
 	}
-	if err := p.writeEpochs(); err != nil {
+	if err := p.createEpochs(); err != nil {
 		return err
 	}
 	// If all files of a log were lost, its offsets continue at the log start offset of the

@@ -25,7 +25,7 @@ type Client struct {
 	seeds  []string
 	id     string
 
-	listing      atomic.Pointer[Metadata]
+	listing      atomic.Pointer[Listing]
 	offered      offered
 	peers        *Peers
 	coordinators coordinators
@@ -48,8 +48,14 @@ func DialAndList(ctx context.Context, brokers []string, config login.Config) (*C
 	return dial(ctx, brokers, config, nil)
 }
 
-// TakeListing returns what Metadata would have returned during DialAndList, or nil. It does so only once.
-func (c *Client) TakeListing() *Metadata { return c.listing.Swap(nil) }
+// A Listing is the metadata of all topics, and when it was asked for.
+type Listing struct {
+	Metadata
+	Asked time.Time
+}
+
+// TakeListing returns that of DialAndList, or nil. It does so only once.
+func (c *Client) TakeListing() *Listing { return c.listing.Swap(nil) }
 
 // dial asks the brokers for some topics, or for all if names is nil.
 func dial(ctx context.Context, brokers []string, config login.Config, names []string) (*Client, error) {
@@ -81,6 +87,7 @@ func (c *Client) identify(ctx context.Context, names []string) (err error) {
 		metadata *kmsg.MetadataResponse
 		err      error
 	}
+	asked := time.Now()
 	results := make(chan result, len(c.seeds))
 	for _, seed := range c.Seeds() {
 		go func() {
@@ -96,7 +103,7 @@ func (c *Client) identify(ctx context.Context, names []string) (err error) {
 			c.offered.asked = time.Now()
 			c.peers.AskFirst(r.seed)
 			if m := c.noteMetadata(r.metadata); names == nil {
-				c.listing.Store(&m)
+				c.listing.Store(&Listing{m, asked})
 			}
 			return nil
 		}
@@ -118,6 +125,9 @@ func (c *Client) describeSeed(ctx context.Context, seed Broker, names []string) 
 	}
 	return metadata, nil
 }
+
+// Connect begins to open connections to a broker, until it has some number of them. It saves later requests the wait.
+func (c *Client) Connect(b Broker, connections int) { c.pool.Broker(b.Address).Connect(connections) }
 
 // ID returns the ID that the cluster had at Dial.
 func (c *Client) ID() string { return c.id }

@@ -15,9 +15,20 @@ import (
 var errGroupsUnlisted = errors.New("brokers before Kafka 4.1 don't list groups that have only a configuration: " +
 	"it is saved once such a group has members or offsets")
 
+// configVersions is like versions, but saves the round trip if no upgrade of the cluster could show more configurations.
+func (c *Client) configVersions(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
+	c.offered.mu.Lock()
+	known := c.offered.versions
+	c.offered.mu.Unlock()
+	if maxVersion(known, kmsg.ListConfigResources) >= 1 {
+		return known, nil
+	}
+	return c.versions(ctx)
+}
+
 // readGroupConfigs saves what it can read, even if it returns an error. The other groups keep their last values.
 func (c *Client) readGroupConfigs(ctx context.Context, s *Settings) error {
-	versions, err := c.versions(ctx)
+	versions, err := c.configVersions(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,7 +79,7 @@ func (c *Client) groupConfig(r *kmsg.DescribeConfigsResponseResource) (map[strin
 
 // readUnsavedConfigs finds the configurations that belong to the brokers, and not to their data.
 func (c *Client) readUnsavedConfigs(ctx context.Context, s *Settings) error {
-	versions, err := c.versions(ctx)
+	versions, err := c.configVersions(ctx)
 	if err != nil {
 		return err
 	}

@@ -131,7 +131,12 @@ func (b *Broker) openFor(lacking [kinds]int) {
 	if wanted > 0 && b.logins.isStuck() {
 		wanted = max(wanted, b.logins.opening+1)
 	}
-	for b.logins.opening < wanted && (open == 0 || !b.logins.isBlocked()) {
+	b.openUpTo(wanted)
+}
+
+// openUpTo begins logins until some number of them are under way.
+func (b *Broker) openUpTo(logins int) {
+	for b.logins.opening < logins && (len(b.usable()) == 0 || !b.logins.isBlocked()) {
 		b.logins.opening++
 		b.logins.stuck = time.Now().Add(stuckTime)
 		go b.open()

@@ -96,6 +96,13 @@ type Broker struct {
 	throttled chan struct{}
 }
 
+// Connect begins to open connections until the broker has some number of them.
+func (b *Broker) Connect(connections int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.openUpTo(connections - len(b.usable()))
+}
+
 // Versions returns the requests that the broker had when it was last connected to, or nil.
 func (b *Broker) Versions() *kmsg.ApiVersionsResponse {
 	b.mu.Lock()

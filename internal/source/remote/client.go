@@ -16,7 +16,7 @@ type Client interface {
 	Seeds() []cluster.Broker
 	Quotas() quota.List
 	ServeState(ctx context.Context, b cluster.Broker) ([]byte, error)
-	TakeListing() *cluster.Metadata
+	TakeListing() *cluster.Listing
 	MetadataOf(ctx context.Context, b cluster.Broker, names []string) (cluster.Metadata, error)
 
 	Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)

@@ -324,4 +324,4 @@ func (c *fakeCluster) LogSize(ctx context.Context, r cluster.Replica) (size int6
 	return size, err
 }
 
-func (*fakeCluster) TakeListing() *cluster.Metadata { return nil }
+func (*fakeCluster) TakeListing() *cluster.Listing { return nil }
