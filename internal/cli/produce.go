@@ -122,6 +122,9 @@ func produceAction(c *cli.Context) error {
 			return chosen
 		}
 		opts.Syntax.Encoder = schemas.NewEncoder(logstore.TopicPartition{Topic: topic}, choice("key"), choice("value"))
+		if s.Info().Slow() {
+			daemon.CollectSooner()
+		}
 		result, err = load.Run(ctx, s, inputs, opts)
 		return explainProduce(err, from, topic)
 	})

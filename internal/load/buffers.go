@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/logstore/produce"
 )
 
 // The sizes of blocks.
@@ -20,8 +21,16 @@ const (
 	leastBlockBytes = 128 << 10
 )
 
+// blockBytesFor returns the size of the blocks for some partitions of a cluster. Each batch costs both sides as much as hundreds of
+// records, so a block should fill one for each partition.
+func blockBytesFor(partitions int) int {
+	const largest = 3
+	return max(min(partitions*produce.BatchBytes/clusterBlockBytes, largest), 1) * clusterBlockBytes
+}
+
 // queuedChunks returns how many chunks may wait between the encoder and the storer. With one, the encoder needn't pause for a
-// round trip to a cluster. That fills the window of a partition, so only several partitions gain from another one.
+// round trip to a cluster. That fills the window of a partition, so only several partitions gain from another one. Larger
+// blocks have enough in flight without any.
 func queuedChunks(blockBytes, partitions int) int {
 	if blockBytes == clusterBlockBytes {
 		return min(partitions, 2)

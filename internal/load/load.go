@@ -63,7 +63,7 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 	opts.Syntax.Router = newRouter(ctx, s, newest, to, &opts)
 	blockBytes := localBlockBytes
 	if s.Info().Slow() {
-		blockBytes = clusterBlockBytes
+		blockBytes = blockBytesFor(to.partitions)
 	}
 	return run(ctx, to, inputs, opts, blockBytes)
 }

@@ -10,12 +10,13 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/base/recycle"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
 )
 
 const (
-	// The lines that wait for those in flight have up to leastBehind bytes at first, and up to mostBehind if the cluster is
+	// The lines that wait for those in flight have up to leastBehind bytes at first, and up to chunkBytes if the cluster is
 	// fast. They are produced together, within one time limit. mostBehind makes two batches.
 	leastBehind, mostBehind = 128 << 10, 7 << 18
 	// largestWrite is the most that the kernel passes on at a time.
@@ -35,8 +36,8 @@ type writeBehind struct {
 	pipeline produce.Pipeline
 	// storing has a channel for each chunk in flight, oldest first. It is closed when the chunk has its result.
 	storing []chan struct{}
-	// ahead is the result of chunksAhead.
-	ahead int
+	// most is the result of chunkBytes.
+	most int
 	// report logs the error at once, because the file may stay open for long.
 	report func(error)
 	errno  func(error) syscall.Errno
@@ -86,7 +87,7 @@ func (h *lines) startBehind() produce.Host {
 		errno:  h.all.mount.Errno,
 		room:   leastBehind, hurry: make(chan struct{}, 1), memory: h.all.mount.NewShare(false),
 		progress: make(chan struct{}),
-		ahead:    chunksAhead(h.node.To),
+		most:     chunkBytes(h.node.To),
 	}
 	return behindHost{h, h.behind}
 }
@@ -109,7 +110,7 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 	if w.closing {
 		return logstore.ErrClosed
 	}
-	w.waiting = append(append(growBehind(w.waiting, size), start...), lines...)
+	w.waiting = append(append(w.grow(w.waiting, size), start...), lines...)
 	w.taken += int64(size)
 	w.lastTaken = number - 1 + countLines(lines)
 	if !w.running {
@@ -148,18 +149,12 @@ func (w *writeBehind) resume() {
 
 func countLines(b []byte) int64 { return int64(bytes.Count(b, []byte("\n"))) }
 
-var behindBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
-// growBehind returns a buffer with room for size more bytes. For a fast writer, it gets its full size at once: growing in
-// steps would leave several times as much garbage.
-func growBehind(b []byte, size int) []byte {
-	if b == nil {
-		b = (*behindBuffers.Get().(*[]byte))[:0]
+// grow returns a buffer with room for size more bytes. For a fast writer, it gets its full size at once, which saves copies.
+func (w *writeBehind) grow(b []byte, size int) []byte {
+	if needed := len(b) + size; needed > cap(b) && needed >= largestWrite/2 {
+		size = max(needed, w.most+largestWrite) - len(b)
 	}
-	if needed := len(b) + size; needed > cap(b) && needed > largestWrite {
-		return append(make([]byte, 0, max(needed, mostBehind+largestWrite)), b...)
-	}
-	return b
+	return recycle.Grow(b, size)
 }
 
 // wait returns when all that was written before the call is stored.

@@ -9,17 +9,21 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/source"
 	"klogfs/logstore/produce"
 )
 
-// chunksAhead returns how many chunks may be in flight while the next one is encoded. Three fill the window of a partition, so
-// only several partitions gain from another one.
-func chunksAhead(to source.Target) int {
+// chunksAhead is how many chunks may be in flight while the next one is encoded. They fill the window of a partition.
+const chunksAhead = 3
+
+// chunkBytes returns the size of the largest chunk. Each partition gets a batch of each chunk, and a batch costs the broker as much
+// as hundreds of records.
+func chunkBytes(to source.Target) int {
 	if topic, ok := to.(source.TopicLog); ok && len(topic.Partitions()) > 1 {
-		return 4
+		return 2 * mostBehind
 	}
-	return 3
+	return mostBehind
 }
 
 // behindChunk is some lines of a writeBehind that are stored together.
@@ -47,7 +51,7 @@ func (w *writeBehind) run() {
 		c.sent = c.err == nil && w.pipeline.Send(c.encoded)
 		w.storeInTurn(c)
 		if c.sent {
-			w.awaitChunks(w.ahead)
+			w.awaitChunks(chunksAhead)
 		} else {
 			w.awaitChunks(0)
 		}
@@ -93,9 +97,9 @@ func (w *writeBehind) take() []byte {
 	}
 	lines := w.waiting
 	w.waiting = nil
-	end := bytes.LastIndexByte(lines[:min(len(lines), mostBehind)], '\n') + 1
+	end := bytes.LastIndexByte(lines[:min(len(lines), w.most)], '\n') + 1
 	if end > 0 && end < len(lines) {
-		w.waiting = append(growBehind(nil, len(lines)-end), lines[end:]...)
+		w.waiting = append(w.grow(nil, len(lines)-end), lines[end:]...)
 		lines = lines[:end]
 	}
 	w.inFlight++
@@ -113,13 +117,13 @@ func (w *writeBehind) store(c behindChunk) {
 		c.encoded.Release()
 	}
 	count := countLines(c.lines[:stored])
-	behindBuffers.Put(&c.lines)
+	recycle.Put(c.lines)
 	perSecond := float64(stored) / max(time.Since(c.begun), behindLinger).Seconds()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.inFlight--
-	w.room = int(min(max(perSecond, leastBehind), mostBehind))
+	w.room = int(min(max(perSecond, leastBehind), float64(w.most)))
 	if w.cause == nil {
 		w.lastStored += count
 		w.stored += int64(stored)

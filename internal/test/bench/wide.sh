@@ -8,13 +8,14 @@
 #   BROKERS=1        each partition has one replica
 #   HOT_PERCENT=0    so many of the lines have the same key
 #   CODEC=none
+#   FILL=kcat        what writes the topic, and so decides the sizes of its batches: kcat, franz-go or klogfs
 #
 # ROWS chooses some of the names below. An untimed round checks all results, and lets the brokers compile their code.
 set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
 export LC_ALL=C
-partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none}
+partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none} fill=${FILL:-kcat}
 trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep topic mount mirror produce keyless write tsv restore disk}
 delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
 # The name of the current result, and the klogfs that is measured.
@@ -142,7 +143,9 @@ klogfs_restore() {
 klogfs_mirror() {
 	warmed "$name" with_peak "$binary" mirror --once --topic orders "kafka://$addr" "$work/copy"
 	check sorted "$klogfs" cat "$work/copy" orders
-	rm -r "$work/copy"
+	# The files stay until the end. On ext4 without a journal, each new file would search past all that were just deleted.
+	find "$work/copy" -name '*.log' -exec truncate -s 0 {} +
+	mv "$work/copy" "$(mktemp -d "$work/copied.XXXXXX")"
 }
 
 run_peer() {
@@ -193,7 +196,12 @@ fill() {
 	sort "$input" >"$work/sorted"
 	grep "$pattern" "$work/sorted" >"$work/matches" || die "no line has $pattern: raise LINES"
 	create orders
-	kcat -P -b "$direct" -t orders -z "$codec" -X partitioner=murmur2 -K '\t' -l "$keyed"
+	case $fill in
+	kcat) kcat -P -b "$direct" -t orders -z "$codec" -X partitioner=murmur2 -K '\t' -l "$keyed" ;;
+	franz-go) "$work/bin/client" "$direct" orders keyed "$codec" <"$keyed" ;;
+	klogfs) "$klogfs" produce -z "$codec" -K $'\t' "kafka://$direct" orders "$keyed" 2>/dev/null ;;
+	*) die "FILL is '$fill': use kcat, franz-go or klogfs" ;;
+	esac
 	name=fill with_peak "$klogfs" mirror --once --topic orders "kafka://$direct" "$work/backup"
 }
 
@@ -212,7 +220,7 @@ for ((round = 1; round <= rounds; round++)); do
 	each_row measure "${all_trips[@]}"
 done
 
-echo "$partitions partitions on $brokers broker(s), $hot_percent % with one key, codec $codec"
+echo "$partitions partitions on $brokers broker(s), $hot_percent % with one key, codec $codec, written by $fill"
 echo
 echo "| round trip | work | franz-go | klogfs |${BEFORE:+ before |}"
 echo "| --- | --- | --- | --- |${BEFORE:+ --- |}"
