@@ -41,9 +41,8 @@ func (f *Fetched) hasBatch() bool {
 	return len(f.Batches) >= lengthEnd && len(f.Batches)-lengthEnd >= int(binary.BigEndian.Uint32(f.Batches[lengthAt:]))
 }
 
-// Fetches of up to sharedFetchBytes share a request, which asks for at most sharedFetchesBytes. For a larger one, copying its
-// part of the answer would cost more than a request.
-const sharedFetchBytes, sharedFetchesBytes = 256 << 10, 4 << 20
+// Fetches of up to sharedFetchBytes share a request, which asks for at most sharedFetchesBytes.
+const sharedFetchBytes, sharedFetchesBytes = 1 << 20, 4 << 20
 
 // wanted is a fetch in a queue.
 type wanted struct {
