@@ -94,8 +94,12 @@ func (b *buffers) room(buf []byte) []byte {
 	return buf[len(buf):min(cap(buf), len(buf)+int(b.step.Load()))]
 }
 
-// pace limits blocks to what can be stored in a second, because a cluster must take each within one time limit.
+// pace limits blocks to what can be stored in a second, because a cluster must take each within one time limit. Half
+// as many large blocks are in flight, so each may take twice as long. Thousands of batches need that, however small they are.
 func (b *buffers) pace(stored int, took time.Duration) {
 	perSecond := float64(stored) / max(took, time.Millisecond).Seconds()
+	if b.size > clusterBlockBytes {
+		perSecond *= 2
+	}
 	b.step.Store(max(int64(perSecond), leastBlockBytes))
 }

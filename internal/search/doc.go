@@ -2,6 +2,7 @@
 //
 //	search.go   a search, and its rounds if it follows the topics
 //	stream.go   divides a partition into jobs, which run on all cores ahead of the output
+//	read_ahead.go chooses the sizes of the fetches from a cluster
 //	job.go      decodes, filters and formats one range of offsets; lines.go does that for a batch
 //	merge.go    prints the lines of all streams, the earliest first; queue.go orders them
 //	memory.go   limits the lines that wait for their turn; fetch_limit.go limits the parts that are being read

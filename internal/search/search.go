@@ -76,7 +76,9 @@ type Search struct {
 	budget   *Budget
 	// isStrict is set if a partition that can't be read ends the search.
 	isStrict bool
-	progress progress
+	// cutsFetches is the result of gainsFromCutting.
+	cutsFetches bool
+	progress    progress
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
 	memory      *memory
 	isUnordered bool
@@ -128,6 +130,7 @@ func newSearch(info source.Info, opts Options, budget *Budget) *Search {
 		readers: semaphore.NewWeighted(int64(info.Readers)), fetches: newFetchLimit(info),
 		positions: map[positionKey]*position{}, tracked: map[logstore.TopicPartition]*position{}, skipped: map[string]bool{},
 	}
+	s.cutsFetches = s.gainsFromCutting()
 	s.times.Since, s.times.Before = opts.Since, opts.Until
 	if opts.Grace != nil {
 		s.horizon = max(opts.Until, opts.Until+opts.Grace.Milliseconds()) // the sum may overflow

@@ -9,9 +9,7 @@ import (
 const (
 	leastPart = 16 << 10
 	firstPart = 64 << 10
-	// leastCut takes the place of both in a cluster, where a part is cut from a larger fetch, of up to mostFetch.
-	leastCut, mostFetch = 4 << 10, 1 << 20
-	mostPart            = 4 << 20
+	mostPart  = 4 << 20
 	// mostText is how many bytes of lines a job should have at most, so that they stay in the processor's cache.
 	mostText = 1 << 20
 )
@@ -39,7 +37,7 @@ type stream struct {
 
 func (s *Search) newStream(r span) *stream {
 	st := &stream{Search: s, span: r, partSize: min(max(s.memory.share()/4, leastPart), firstPart), expected: s.memory.half}
-	if s.isCluster() {
+	if s.cutsFetches {
 		st.partSize = leastCut
 	}
 	st.changed.L = &st.mu
@@ -60,16 +58,16 @@ func (s *stream) run(ctx context.Context, from int64) {
 	defer jobs.Wait()
 	defer s.update(func() { s.ended = true })
 	defer context.AfterFunc(ctx, func() { s.update(func() {}) })()
-	rest := int64(mostPart)
-	s.ReadAhead(ctx, int(min(s.fetchSize(), s.firstFetch(from))))
+	rest := firstRest(s.End - from)
 	for first := from; from < s.End; {
-		size, isAlone := s.awaitRoom(ctx, rest, from > first)
+		size, isAlone := s.awaitRoom(ctx, rest)
 		weight, err := s.fetches.acquire(ctx, size, s.memory.merges.Load())
 		if err != nil {
 			return
 		}
 		j := s.newJob(from, s.End, isAlone)
-		j.saves = isAlone && from > first // the output may end long before the turn of a partition
+		// The output may end long before the turn of a partition. But a cluster would take a round trip for each one that comes.
+		j.saves = isAlone && (from > first || s.cutsFetches)
 		part := j.read(ctx, size)
 		s.fetches.note(size, part.Bytes)
 		next := j.only.To
@@ -108,38 +106,23 @@ func (s *stream) newJob(from, to int64, isAlone bool) *job {
 // awaitRoom waits until another job may start, or the context ends. One job may always run. A second one lets the
 // merge continue without a pause. More are for the cores, if few lines are found or there are few partitions. The part is at
 // most rest, because a small read can share its request.
-func (s *stream) awaitRoom(ctx context.Context, rest int64, hasRead bool) (partSize int64, isAlone bool) {
+func (s *stream) awaitRoom(ctx context.Context, rest int64) (partSize int64, isAlone bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && s.jobs > 0 {
 		need := s.held + int64(s.running+1)*s.expected
-		hasRoom := s.jobs == 0 || !s.isEnough && (need <= s.memory.ahead() || s.jobs == 1 && need <= s.memory.share())
-		if hasRead && !s.isEnough && (hasRoom || s.running == 0) {
-			s.ReadAhead(ctx, int(min(s.fetchSize(), rest)))
-		}
-		if hasRoom {
+		if !s.isEnough && (need <= s.memory.ahead() || s.jobs == 1 && need <= s.memory.share()) {
 			break
+		}
+		if s.running == 0 && !s.isEnough {
+			s.readAhead(ctx, rest)
 		}
 		s.changed.Wait()
 	}
-	return min(s.partSize, rest), s.jobs == 0
-}
-
-// fetchSize returns how much of the log a cluster may keep for the next jobs. Each fetch takes a round trip, and costs the broker as
-// much as 100 KB do. So it gets most of the partition's share, unless the lines of large batches need that.
-func (s *stream) fetchSize() int64 {
-	share := s.memory.share()
-	left := min(share*3/4, 2*share-s.held)
-	return min(max(left, leastCut), mostFetch)
-}
-
-// firstFetch returns how much is worth fetching from an offset on, while the sizes of records are unknown.
-func (s *stream) firstFetch(from int64) int64 {
-	const smallRecord = 128
-	if s.opts.Limit > 0 || s.opts.Grace != nil { // the output may end soon
-		return firstPart
+	if s.cutsFetches && ctx.Err() == nil {
+		s.readAhead(ctx, rest)
 	}
-	return max(min(s.End-from, mostFetch)*smallRecord, firstPart)
+	return min(s.partSize, rest), s.jobs == 0
 }
 
 // noteResult chooses the size of the next parts by what a job has found in some bytes. The caller must hold mu.
@@ -154,22 +137,23 @@ func (s *stream) noteResult(j *job, bytes int64) {
 	s.isEnough = s.isEnough || j.isLast || s.reachesLimit(s.selected)
 	want := s.wantedText()
 	least := int64(leastPart)
-	if s.isCluster() {
+	if s.cutsFetches {
 		least = leastCut
 	}
 	s.partSize = max(min(bytes*want/j.weight, mostPart), least)
 	s.expected = j.weight * max(s.partSize, bytes) / max(bytes, least)
 }
 
-// wantedText returns how many bytes of lines a job should have. In a cluster, they leave most of the share to fetches.
+// wantedText returns how many bytes of lines a job should have.
 func (s *stream) wantedText() int64 {
-	if s.isCluster() {
+	switch {
+	case s.cutsFetches: // the fetches need the memory
 		return min(s.memory.share()/8, mostText)
+	case s.info.SmallReads > 0: // each job takes a round trip
+		return min(s.memory.share()/2, mostText)
 	}
 	return min(s.memory.share()/4, mostText)
 }
-
-func (s *Search) isCluster() bool { return s.info.SmallReads > 0 }
 
 // take returns the next job when it has ended, or nil after the last one.
 func (s *stream) take() *job {

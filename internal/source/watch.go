@@ -48,8 +48,8 @@ type Reader interface {
 	// Read returns the first part of the selected records, with about size bytes. They must end at State.End or before.
 	// It leaves as much work as it can to Part.Batches, which can run beside the next call.
 	Read(ctx context.Context, only logstore.Selection, size int) (Part, error)
-	// ReadAhead says that each Read will go on where the last one has ended, until the context ends. A cluster may then fetch
-	// size bytes at a time, and keep them for later calls. ReadAhead doesn't wait.
+	// ReadAhead says that the next calls of Read will want size bytes, from where the last one has ended. A cluster may fetch
+	// them together, and keep them until the context ends. ReadAhead doesn't wait, and holds only up to the next Read.
 	ReadAhead(ctx context.Context, size int)
 }
 

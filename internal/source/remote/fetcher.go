@@ -28,7 +28,7 @@ type fetcher struct {
 	rest       extent
 	truncation *partition.Truncation
 	ahead      fetchAhead
-	// room is the size that the reader has given to ReadAhead.
+	// room is the size that the reader has given to ReadAhead since its last call.
 	room  int
 	share trafficShare
 	idle  *time.Timer
@@ -63,6 +63,7 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 		return f.p.read(ctx, offset, maxBytes)
 	}
 	defer f.mu.Unlock()
+	defer func() { f.room = 0 }()
 	if log := f.p.state(); log.truncation != f.truncation || offset < log.start || offset > f.rest.from {
 		f.free()
 		f.ahead, f.truncation = fetchAhead{p: f.p, isRaw: true, skipsCache: f.skipsCache}, log.truncation
