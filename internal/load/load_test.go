@@ -189,3 +189,15 @@ func TestBlocksFollowTheNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestBlocksFillBatches(t *testing.T) {
+	for partitions, want := range map[int]int{1: clusterBlockBytes, 64: clusterBlockBytes, 500: 7 << 20, 10_000: 21 << 19} {
+		if got := blockBytesFor(partitions); got != want {
+			t.Errorf("a block for %d partitions has %d bytes, want %d", partitions, got, want)
+		}
+	}
+	b := newBuffers(blockBytesFor(10_000))
+	if b.pace(8<<20, 2*time.Second); len(b.room(b.get())) != 8<<20 {
+		t.Errorf("after 8 MiB in two seconds, a large block has %d bytes", len(b.room(b.get())))
+	}
+}

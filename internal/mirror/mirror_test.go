@@ -186,8 +186,8 @@ func TestOnceFails(t *testing.T) {
 	}
 }
 
-// TestOnceCopiesCommitsFirst: a single run ends although records keep coming, and has the record of each commit.
-func TestOnceCopiesCommitsFirst(t *testing.T) {
+// TestOnceHasRecordsOfCommits: a single run ends although records keep coming, and has the record of each commit.
+func TestOnceHasRecordsOfCommits(t *testing.T) {
 	simulate(t, func(w *world) {
 		records, commits := w.create("a"), w.create(layout.GroupsTopic)
 		w.opts.Once, commits.leader.ID = true, -1
@@ -195,7 +195,7 @@ func TestOnceCopiesCommitsFirst(t *testing.T) {
 		for i := range 100 {
 			w.change(func() {
 				w.produce(records, "x")
-				if w.produce(commits, "x"); i == 50 { // after the other topics have stopped waiting
+				if w.produce(commits, "x"); i == 50 { // long after the other topic has caught up
 					commits.elect(0)
 				}
 			})

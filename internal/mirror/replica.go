@@ -273,6 +273,7 @@ func (r *replica) advance(now time.Time) {
 	}
 	if r.isFinished() {
 		r.moveTo(nil)
+		r.m.advanced.send() // it may have caught up before, without the records of the last commits
 		if r.hasCommits() && r.m.bucket == nil {
 			r.m.committed.Store(int64(time.Since(r.m.started)))
 			r.m.outdated.send() // the other topics may need more records now

@@ -229,15 +229,15 @@ func TestWriteBehindInFlight(t *testing.T) {
 			gated := newGatedLog()
 			l := &sendingLog{gatedLog: gated}
 			h := openBehindOn(t, &fakeTarget{}, l, 0)
-			for _, line := range slices.Repeat([]string{"a\n"}, h.behind.ahead+2) {
+			for _, line := range slices.Repeat([]string{"a\n"}, chunksAhead+2) {
 				writeText(h, line)
 				<-time.After(2 * behindLinger)
 			}
-			for range h.behind.ahead {
+			for range chunksAhead {
 				l.results <- source.ErrDenied
 			}
 			errno := waitsFor(t, gated, later, func() syscall.Errno { return h.Flush(t.Context()) })
-			if errno != syscall.EACCES || int(l.sent.Load()) != h.behind.ahead+1 || !strings.Contains(h.behind.err.Error(), want) {
+			if errno != syscall.EACCES || int(l.sent.Load()) != chunksAhead+1 || !strings.Contains(h.behind.err.Error(), want) {
 				t.Errorf("%v after %d chunks, and the error is %v", errno, l.sent.Load(), h.behind.err)
 			}
 		})
@@ -256,12 +256,12 @@ func (t topicOfSize) Partitions() []source.Partition  { return make([]source.Par
 // TestWriteBehindWindow counts the chunks that are sent while the cluster answers none.
 func TestWriteBehindWindow(t *testing.T) {
 	for name, c := range map[string]struct {
-		to   source.Target
-		want int32
+		to    source.Target
+		bytes int
 	}{
-		"a partition":       {&fakeTarget{}, 4},
-		"a topic with one":  {topicOfSize{&fakeTarget{}, 1}, 4},
-		"a topic with many": {topicOfSize{&fakeTarget{}, 64}, 5},
+		"a partition":       {&fakeTarget{}, mostBehind},
+		"a topic with one":  {topicOfSize{&fakeTarget{}, 1}, mostBehind},
+		"a topic with many": {topicOfSize{&fakeTarget{}, 64}, 2 * mostBehind},
 	} {
 		fixture.Synctest(t, func(t *testing.T) {
 			l := &sendingLog{gatedLog: newGatedLog()}
@@ -270,8 +270,8 @@ func TestWriteBehindWindow(t *testing.T) {
 				writeText(h, "a\n")
 				<-time.After(2 * behindLinger)
 			}
-			if got := l.sent.Load(); got != c.want {
-				t.Errorf("%s has %d chunks in flight, want %d", name, got, c.want)
+			if got := l.sent.Load(); got != 4 || h.behind.most != c.bytes {
+				t.Errorf("%s has %d chunks of up to %d bytes in flight, want 4 of %d", name, got, h.behind.most, c.bytes)
 			}
 			close(l.results)
 			if errno := h.Flush(t.Context()); errno != 0 {
