@@ -95,7 +95,7 @@ func (b *buffers) room(buf []byte) []byte {
 }
 
 // pace limits blocks to what can be stored in a second, because a cluster must take each within one time limit. Half
-// as many large blocks are in flight, so each may take twice as long. Thousands of batches need that, however small they are.
+// as many large blocks are in flight, so each may take twice as long. A batch for each of 10,000 partitions alone takes a second.
 func (b *buffers) pace(stored int, took time.Duration) {
 	perSecond := float64(stored) / max(took, time.Millisecond).Seconds()
 	if b.size > clusterBlockBytes {

@@ -139,19 +139,20 @@ func (f *fetcher) keepFetching(ctx context.Context) {
 		before := f.m.clock.Now()
 		answers, err := f.session.Fetch(ctx, f.m.fetchBytes())
 		took := f.m.clock.Now().Sub(before)
+		answered := time.Now()
 		asking.Wait()
 		wasSlow := took > slowFetch && len(f.behind) > 0
 		switch {
 		case err == nil:
 			pauses.Reset()
 			inVain := f.noteWaits(answers, took)
-			f.apply(ctx, answers)
+			f.apply(ctx, answers, answered)
 			f.session.Recycle()
 			f.separateSlow(ctx, wasSlow, inVain)
 			f.shareBacklog(batchBytes(answers))
 		case errors.Is(err, cluster.ErrThrottled): // no problem: the client waits, and reports the quota
-			answered, _ := f.state()
-			f.setState(answered, nil)
+			last, _ := f.state()
+			f.setState(last, nil)
 			f.m.pacing.Store(true)
 			f.shareBacklog(0)
 		case ctx.Err() == nil:
@@ -203,9 +204,8 @@ func (f *fetcher) update(r *replica) {
 	}
 }
 
-// apply passes answers to their replicas, and waits until more may be fetched.
-func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
-	now := time.Now()
+// apply passes the answers that have come at a time to their replicas, and waits until more may be fetched.
+func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer, now time.Time) {
 	bytes := batchBytes(answers)
 	release, err := f.m.bucket.reserve(ctx, bytes)
 	if err != nil {

@@ -195,8 +195,8 @@ func TestUserWithoutAnyACL(t *testing.T) {
 	})
 }
 
-// TestOncePollsFirst: no group is ahead of the records, even if it answers after the topics have stopped waiting.
-func TestOncePollsFirst(t *testing.T) {
+// TestOnceHasRecordsOfPolls: no group is ahead of the records, even if it answers after the topics have caught up.
+func TestOnceHasRecordsOfPolls(t *testing.T) {
 	for _, fails := range []int{0, 5, 50} {
 		simulatePolling(t, func(w *world) {
 			l := w.topics["a"].logs[0]

@@ -148,8 +148,9 @@ func (r *replica) isFinished() bool {
 
 // hasCaughtUp is like caughtUp, but also asks for the records of copied commits. The caller must hold mu.
 func (r *replica) hasCaughtUp() bool {
-	committed := r.m.committed.Load()
-	return r.caughtUp && (r.hasCommits() || committed == 0 || r.hasAllAfter(r.m.started.Add(time.Duration(committed-1))))
+	committed := time.Duration(r.m.committed.Load())
+	justBefore := r.m.started.Add(committed - time.Nanosecond) // a fetch may begin in the same tick of the clock
+	return r.caughtUp && (r.hasCommits() || committed == 0 || r.hasAllAfter(justBefore))
 }
 
 // hasAllAfter reports whether the log has all that the leader had for a fetch that began after a time. The caller must hold mu.

@@ -68,6 +68,9 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		s.waiting += len(soon)
 	}
 	committed := m.committed.Load()
+	if committed > 0 && set.listed.Sub(m.started) < time.Duration(committed) {
+		s.waiting++ // the commits may be for a topic or a partition that is newer than the list
+	}
 	for r := range set.replicas {
 		s.complete = status.Earlier(s.complete, r.upToDateAt())
 		p, caughtUp, err := r.status(now)

@@ -1,12 +1,15 @@
 package mirror
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -26,9 +29,14 @@ func TestRecordsDontWaitForGroups(t *testing.T) {
 	})
 }
 
-// TestCommitDuringSingleRun commits a new record before, during and after the fetch that has found the end of its log. The
-// simulated clock also shows that no fetch waits for more records.
+// TestCommitDuringSingleRun commits an old or a new record before, during and after the fetch that has found the end of its log.
+// The simulated clock also shows that no fetch waits for more records.
 func TestCommitDuringSingleRun(t *testing.T) {
+	commitDuringSingleRun(t, "", 1, "0:1")
+	commitDuringSingleRun(t, "2", 2, "0:1 1:2")
+}
+
+func commitDuringSingleRun(t *testing.T, added string, offset int64, want string) {
 	const step = 200 * time.Microsecond
 	for at := step / 2; at < 3*time.Millisecond; at += step {
 		simulate(t, func(w *world) {
@@ -40,17 +48,93 @@ func TestCommitDuringSingleRun(t *testing.T) {
 			w.start()
 			w.pass(at)
 			w.change(func() {
-				w.produce(l, "2")
-				w.commit("g", "a", 2)
+				w.produce(l, added)
+				w.commit("g", "a", offset)
 			})
 			w.must(w.wait())
 			if took := time.Since(begun); took > 400*time.Millisecond {
 				w.t.Errorf("with a commit after %v, the run takes %v", at, took)
 			}
-			w.checkGroups(dir, "g:a=2")
-			w.checkRecords(dir, "a-0", "0:1 1:2")
+			w.checkGroups(dir, fmt.Sprint("g:a=", offset))
+			w.checkRecords(dir, "a-0", want)
 		})
 	}
+}
+
+// listedCluster has a listing from before the mirror's start. Its LogEnds first calls a function, unless that is nil.
+type listedCluster struct {
+	*fakeCluster
+	listing    *cluster.Listing
+	beforeEnds func()
+}
+
+func (c *listedCluster) TakeListing() *cluster.Listing {
+	listing := c.listing
+	c.listing = nil
+	return listing
+}
+
+func (c *listedCluster) LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd {
+	if c.beforeEnds != nil {
+		c.beforeEnds()
+	}
+	return c.fakeCluster.LogEnds(ctx, b, epochs)
+}
+
+// withMirrorOf calls a function with a new mirror of a cluster.
+func (w *world) withMirrorOf(c Cluster, f func(*Mirror)) {
+	store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: w.ID(), Disk: w.disk, Log: w.opts.Log})
+	w.must(err)
+	defer func() { w.must(store.Close()) }()
+	f(New(c, store, w.opts))
+}
+
+func TestCommitForTopicAfterListing(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.produce(w.create("a"), strings.Repeat("x ", 60))
+		w.createGroupsTopic()
+		meta, err := w.Metadata(w.t.Context())
+		w.must(err)
+		c := &listedCluster{fakeCluster: w.fakeCluster, listing: &cluster.Listing{Metadata: meta, Asked: time.Now()}}
+		w.produce(w.create("b"), "x y")
+		w.commit("g", "b", 2)
+		w.opts.Once = true
+		w.withMirrorOf(c, func(m *Mirror) { w.must(m.Run(w.t.Context())) })
+		w.checkRecords(dir, "b-0", "0:x 1:y")
+	})
+}
+
+// A broker answers a fetch, takes another record, and hangs in the request for the ends beside that fetch.
+func TestWaitForEndsIsNotUpToDate(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		l.leader.ID = 1
+		var hangs atomic.Bool
+		produced := make(chan time.Time, 1)
+		c := &listedCluster{fakeCluster: w.fakeCluster, beforeEnds: func() {
+			if !hangs.Swap(false) {
+				return
+			}
+			<-time.After(time.Second)
+			w.change(func() {
+				w.produce(l, "lost")
+				w.down[1] = cluster.ErrNoLeader
+			})
+			produced <- time.Now()
+			<-time.After(30 * time.Second)
+		}}
+		w.withMirrorOf(c, func(m *Mirror) {
+			ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
+			defer cancel()
+			time.AfterFunc(5*time.Second, func() { hangs.Store(true) })
+			if err := m.Run(ctx); !errors.Is(err, context.DeadlineExceeded) {
+				w.t.Fatal(err)
+			}
+			if upToDate, lost := m.Summary().UpToDate, <-produced; upToDate.IsZero() || upToDate.After(lost) {
+				w.t.Errorf("up to date at %v, without the record of %v", upToDate, lost)
+			}
+		})
+	})
 }
 
 func TestCrashInFirstCopy(t *testing.T) {
@@ -71,6 +155,21 @@ func TestFirstEpochSurvivesPowerFailure(t *testing.T) {
 		w.start()
 		<-w.m.CaughtUp()
 		w.afterPowerFailures((*world).checkFirstEpoch)
+	})
+}
+
+func TestTornFirstEpoch(t *testing.T) {
+	simulate(t, func(w *world) {
+		const path = dir + "/a-0/" + layout.EpochFile
+		w.create("a")
+		w.must(w.once())
+		w.must(layout.WriteFile(w.disk, path, make([]byte, 8), true))
+		w.must(w.once())
+		file, err := layout.ReadFile(w.disk, path)
+		w.must(err)
+		if _, err := layout.ParseEpochs(file); err != nil {
+			w.t.Errorf("the leader epoch checkpoint has %q: %v", file, err)
+		}
 	})
 }
 

@@ -166,6 +166,9 @@ func (p *Log) repairEpochs(err error) (int32, error) {
 	}
 	if p.end.Load() == p.LogStartOffset() {
 		p.epochs = nil
+		if p.Env.Mirror { // a crash may have torn its first checkpoint, which a broker wouldn't accept
+			p.tryWriteEpochs()
+		}
 		return lost, nil
 	}
 	p.Env.Log.Warn("rebuilding the leader epoch checkpoint from the log", slog.Any("cause", err))
@@ -261,7 +264,7 @@ func (p *Log) writeEpochs() error {
 func (p *Log) replaceEpochs(file []byte) error {
 	wasEmpty := p.hasEmptyEpochs
 	p.hasEmptyEpochs = false
-	if wasEmpty { // a crash can't destroy anything
+	if wasEmpty { // there is nothing to lose, and repairEpochs mends a torn file
 		return layout.WriteFile(p.Env.Disk, p.Path(layout.EpochFile), file, true)
 	}
 	return layout.ReplaceFile(p.Env.Disk, p.Path(layout.EpochFile), file)

@@ -150,9 +150,10 @@ func (w *writeBehind) resume() {
 func countLines(b []byte) int64 { return int64(bytes.Count(b, []byte("\n"))) }
 
 // grow returns a buffer with room for size more bytes. For a fast writer, it gets its full size at once, which saves copies.
+// The caller must hold mu.
 func (w *writeBehind) grow(b []byte, size int) []byte {
 	if needed := len(b) + size; needed > cap(b) && needed >= largestWrite/2 {
-		size = max(needed, w.most+largestWrite) - len(b)
+		size = max(needed, w.room+largestWrite) - len(b)
 	}
 	return recycle.Grow(b, size)
 }

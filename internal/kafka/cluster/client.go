@@ -71,11 +71,16 @@ func dial(ctx context.Context, brokers []string, config login.Config, names []st
 		Timeout:   cmp.Or(config.Timeout, 30*time.Second),
 		Throttled: c.noteThrottle,
 	})
-	if err := c.identify(ctx, names); err != nil {
-		c.Close()
-		return nil, err
+	err := c.identify(ctx, names)
+	if err == nil {
+		return c, nil
 	}
-	return c, nil
+	c.Close()
+	hasLoggedIn := c.pool.Broker(brokers[0]).Versions() != nil
+	if names == nil && hasLoggedIn && IsUnanswered(err) && ctx.Err() == nil { // the list may be too long for the time limit
+		return Dial(ctx, brokers, config)
+	}
+	return nil, err
 }
 
 // identify takes the cluster's ID and versions from the first broker that answers.

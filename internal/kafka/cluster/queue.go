@@ -158,7 +158,7 @@ func (q *queue[T]) advance(mayLinger bool) {
 	}
 }
 
-// smallInFlight returns how many requests in flight could have had more parts.
+// smallInFlight returns how many requests are in flight, without the fetches that can't share theirs.
 func (q *queue[T]) smallInFlight() (n int) {
 	for _, r := range q.sent {
 		if q.kind != wire.Fetch || !r.parts[0].isUrgent {

@@ -45,6 +45,25 @@ func TestDialAndList(t *testing.T) {
 	}
 }
 
+func TestListingTakesTooLong(t *testing.T) {
+	ended := make(chan struct{})
+	b := startTestBroker(t, func(req kmsg.Request, _ kmsg.Response) bool {
+		if req, ok := req.(*kmsg.MetadataRequest); ok && req.Topics == nil {
+			<-ended
+		}
+		return true
+	})
+	defer close(ended)
+	c, err := DialAndList(t.Context(), []string{b.Address}, login.Config{Timeout: 2 * time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if l := c.TakeListing(); l != nil {
+		t.Errorf("the listing is %+v", l)
+	}
+}
+
 func TestConnect(t *testing.T) {
 	b, c := newTestBroker(t)
 	for range 3 {

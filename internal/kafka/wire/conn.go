@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/base/recycle"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/base/recycle"
 )
 
 const (

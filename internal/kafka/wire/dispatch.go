@@ -134,6 +134,17 @@ func (b *Broker) openFor(lacking [kinds]int) {
 	b.openUpTo(wanted)
 }
 
+// openExpected opens the connections that Connect wants. The first login shows whether any works.
+func (b *Broker) openExpected() {
+	open := len(b.usable())
+	if open == 0 {
+		b.openUpTo(min(b.expected, 1))
+		return
+	}
+	b.openUpTo(b.expected - open)
+	b.expected = 0
+}
+
 // openUpTo begins logins until some number of them are under way.
 func (b *Broker) openUpTo(logins int) {
 	for b.logins.opening < logins && (len(b.usable()) == 0 || !b.logins.isBlocked()) {

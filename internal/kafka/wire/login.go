@@ -81,6 +81,7 @@ func (b *Broker) open() {
 	case err == nil:
 		b.logins.blocked = time.Time{}
 		c.start()
+		b.openExpected()
 	case len(b.usable()) > 0:
 		b.logins.blocked = time.Now().Add(blockedTime)
 	default:

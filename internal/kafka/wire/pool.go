@@ -85,6 +85,8 @@ type Broker struct {
 	queue  []*Call
 	conns  []*conn
 	logins logins
+	// expected is the number of connections that Connect wants, until their logins have begun.
+	expected int
 	// versions is from the last connection that was opened. roundTrip is the shortest time that asking for it has taken.
 	versions  *kmsg.ApiVersionsResponse
 	roundTrip time.Duration
@@ -100,7 +102,8 @@ type Broker struct {
 func (b *Broker) Connect(connections int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.openUpTo(connections - len(b.usable()))
+	b.expected = connections
+	b.openExpected()
 }
 
 // Versions returns the requests that the broker had when it was last connected to, or nil.

@@ -116,7 +116,7 @@ func (s *Store) readFirstTopics(ctx context.Context) error {
 		return s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) })
 	}
 	s.setBrokers(m.Brokers)
-	s.updateAll(m.Metadata, s.started)
+	s.updateAll(m.Metadata, m.Asked)
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/search"
@@ -65,4 +66,28 @@ func TestRoundTripsOfMerge(t *testing.T) {
 			})
 		})
 	}
+}
+
+// On a slow network, neither a cached extent nor a small answer beside large ones says that it has become fast.
+func TestSearchWindowStaysSmall(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newFakeCluster()
+		c.fill(1, 2000)
+		c.perSecond = 100_000
+		p := c.openWide(t, 1, 1<<20)[0]
+		w := p.s.searchWindow
+		read := func() float64 {
+			if _, err := p.readInWindow(t.Context(), 0, 1, false); err != nil {
+				t.Fatal(err)
+			}
+			_, size := w.state()
+			return size
+		}
+		first := read()
+		w.note(0, 100, time.Millisecond)
+		<-time.After(2 * windowTime)
+		if second := read(); first > 200_000 || second != first {
+			t.Errorf("the window has %.0f bytes, and then %.0f", first, second)
+		}
+	})
 }

@@ -27,6 +27,8 @@ type searchWindow struct {
 	// arrived is the size of all answers, and perSecond their rate in bytes.
 	arrived   int64
 	perSecond float64
+	// slow is when the last slow answer has come.
+	slow time.Time
 }
 
 func newSearchWindow() *searchWindow {
@@ -44,7 +46,9 @@ func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int
 	begun := time.Now()
 	before, _ := w.state()
 	c, err := p.readMaybeCaching(ctx, offset, maxBytes, skipsCache)
-	w.note(before, c.size, time.Since(begun))
+	if isCached := c.fetched.Before(begun); !isCached {
+		w.note(before, c.size, time.Since(begun))
+	}
 	return c, err
 }
 
@@ -72,15 +76,21 @@ func (w *searchWindow) acquire(ctx context.Context, bytes int) (weight int64, _ 
 	return weight, w.room.Acquire(ctx, weight)
 }
 
-// note adds an answer. The rate is that of all answers since its fetch began, when some bytes had arrived. A quick fetch may just
-// have had few others beside it, so it can't lower the rate.
+// note adds the answer to a fetch. before is what had arrived when that began, and the rate is that of all answers since.
+//
+// A quick fetch may have had few others beside it, so it can't lower the rate. Among slow ones, it can't raise it either, because most
+// of their bytes have come before it began.
 func (w *searchWindow) note(before, bytes int64, took time.Duration) {
 	const shortest, quick = 20 * time.Millisecond, 250 * time.Millisecond
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.arrived += bytes
 	rate := float64(w.arrived-before) / max(took, shortest).Seconds()
-	if took > quick || rate > w.perSecond {
+	switch {
+	case took > quick:
 		w.perSecond = rate
+		w.slow = time.Now()
+	case time.Since(w.slow) > windowTime:
+		w.perSecond = max(w.perSecond, rate)
 	}
 }
