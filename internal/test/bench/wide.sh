@@ -16,7 +16,7 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 export LC_ALL=C
 partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none} fill=${FILL:-kcat}
-trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep topic mount mirror produce keyless write tsv restore disk}
+trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep topic mount mirror files produce keyless write tsv restore disk}
 delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
 # The name of the current result, and the klogfs that is measured.
 name='' binary=''
@@ -27,6 +27,7 @@ declare -A titles=(
 	[topic]="\`cat topics/orders/values\`"
 	[mount]="\`cat orders-*/values\`"
 	[mirror]="\`mirror --once\`"
+	[files]="copying and syncing the mirror's files"
 	[produce]="\`klogfs produce -K\`"
 	[keyless]="\`klogfs produce\`"
 	[write]="\`cat > write\`"
@@ -127,6 +128,19 @@ consume_to_file() {
 cat_values() { cat "$cluster"/orders-*/values; }
 append() { cat "$1" >"$cluster/topics/new/$2"; }
 
+copy_files() {
+	mkdir "$work/copy"
+	find "$work/backup" -mindepth 1 -maxdepth 1 -print0 | with_peak xargs -0 -P 4 -n 16 cp -r -t "$work/copy"
+	find "$work/copy" -print0 | xargs -0 -P 32 -n 64 sync
+}
+
+# finish_copy keeps the files until the end. On ext4 without a journal, each new file would search past all that were just deleted.
+finish_copy() {
+	check sorted "$klogfs" cat "$work/copy" orders
+	find "$work/copy" -name '*.log' -exec truncate -s 0 {} +
+	mv "$work/copy" "$(mktemp -d "$work/copied.XXXXXX")"
+}
+
 klogfs_cat() { reads sorted with_peak "$binary" cat "kafka://$addr" orders; }
 klogfs_grep() { reads matches with_peak "$binary" cat --grep "$pattern" "kafka://$addr" orders; }
 klogfs_disk() { reads sorted with_peak "$binary" cat "$work/backup" orders; }
@@ -142,10 +156,13 @@ klogfs_restore() {
 }
 klogfs_mirror() {
 	warmed "$name" with_peak "$binary" mirror --once --topic orders "kafka://$addr" "$work/copy"
-	check sorted "$klogfs" cat "$work/copy" orders
-	# The files stay until the end. On ext4 without a journal, each new file would search past all that were just deleted.
-	find "$work/copy" -name '*.log' -exec truncate -s 0 {} +
-	mv "$work/copy" "$(mktemp -d "$work/copied.XXXXXX")"
+	finish_copy
+}
+
+# klogfs_files measures what the disk alone takes for a mirror. No klogfs runs, and each file and directory is synced once.
+klogfs_files() {
+	warmed "$name" copy_files
+	finish_copy
 }
 
 run_peer() {
@@ -155,7 +172,7 @@ run_peer() {
 	grep) reads matches consume_matches ;;
 	keyless | write) writes warmed "$name" franz_go new produce "$codec" <"$input" ;;
 	produce | tsv | restore) writes warmed "$name" franz_go new keyed "$codec" <"$keyed" ;;
-	mirror)
+	mirror | files)
 		warmed "$name" consume_to_file
 		rm "$work/copy"
 		;;
