@@ -74,7 +74,9 @@ add_broker() {
 
 # create TOPIC returns when all partitions answer.
 create() {
-	"$klogfs" topic create "kafka://$direct" --topic "$1" --partitions "$partitions" --replication-factor 1 --timeout 10m >/dev/null
+	local first=$((partitions < 5000 ? partitions : 5000)) # a controller refuses 10,000 at once
+	"$klogfs" topic create "kafka://$direct" --topic "$1" --partitions "$first" --replication-factor 1 --timeout 10m >/dev/null
+	((first == partitions)) || "$klogfs" topic alter "kafka://$direct" --topic "$1" --partitions "$partitions" --timeout 10m >/dev/null
 	"$klogfs" cat --timeout 10m "kafka://$direct" "$1" >/dev/null || [ $? = 1 ] # it finds no records
 }
 
