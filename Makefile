@@ -150,6 +150,7 @@ bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) TRIPS=20ms PARTITIONS=1000 internal/test/bench/wide.sh
+	ROUNDS=$(ROUNDS) TRIPS=20ms PARTITIONS=1000 ROWS=mirror internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) TRIPS=20ms HOT_PERCENT=95 internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) TRIPS=20ms BROKERS=3 internal/test/bench/wide.sh
 	for partitions in 64 1000; do for batches in FILL=franz-go FILL=klogfs CODEC=zstd; do \
