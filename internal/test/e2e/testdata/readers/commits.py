@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from common import KIND, start, status, until
+from common import KIND, start, status, stop, until
 
 SOURCE = sys.argv[1]
 TOPIC = "mounted" if SOURCE == "mnt" else "direct"
@@ -92,7 +92,7 @@ os.remove("cut")
 if KIND == "cluster":
     process = follow("stuck", stdout=subprocess.DEVNULL, env={**os.environ, "KLOGFS_MIN_TIME_LIMIT": "1s"})
     until(lambda: sum(offsets("stuck")) == ALL)
-    os.kill(int(os.environ["SERVER"]), signal.SIGSTOP)
+    stop(os.environ["SERVER"])
     process.terminate()
     assert "repeat" in error_of(process)
     os.kill(int(os.environ["SERVER"]), signal.SIGCONT)

@@ -3,6 +3,7 @@ import atexit
 import json
 import os
 import shutil
+import signal
 import subprocess
 import time
 from collections.abc import Callable
@@ -23,6 +24,19 @@ def until(check: Callable[[], object], problem: Callable[[], object] = str) -> N
     while not check():
         assert time.monotonic() < deadline, problem()
         time.sleep(0.01)
+
+
+def stop(pid: str) -> None:
+    """Stops a process. Its threads can still answer requests when kill(2) has returned."""
+    os.kill(int(pid), signal.SIGSTOP)
+    until(lambda: all(is_stopped(thread) for thread in Path(f"/proc/{pid}/task").iterdir()))
+
+
+def is_stopped(thread: Path) -> bool:
+    try:
+        return "State:\tT" in (thread / "status").read_text()
+    except (FileNotFoundError, ProcessLookupError):  # it has ended
+        return True
 
 
 def create(topic: str) -> None:

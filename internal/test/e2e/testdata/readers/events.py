@@ -8,7 +8,7 @@ import sys
 import time
 from pathlib import Path
 
-from common import IN, KIND, create, create_large, start, status, until, write
+from common import IN, KIND, create, create_large, start, status, stop, until, write
 
 IN_MODIFY, IN_ALL_EVENTS = 0x2, 0xfff
 IN_READS = 0x1 | 0x10 | 0x20  # IN_ACCESS, IN_CLOSE_NOWRITE and IN_OPEN
@@ -146,7 +146,7 @@ def check_stopped_cluster() -> None:
         write("t", b"new\n")
         status("mnt/t-0")  # now klogfs knows the new end
         time.sleep(1.1)  # the kernel's names expire
-        os.kill(int(os.environ["SERVER"]), signal.SIGSTOP)
+        stop(os.environ["SERVER"])
         os.kill(int(child), signal.SIGCONT)
         watch.expect("unread")
         os.kill(int(os.environ["SERVER"]), signal.SIGCONT)

@@ -8,7 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from common import IN, KIND, Output, start, tools, until
+from common import IN, KIND, Output, start, stop, tools, until
 
 VIEW = "mnt/topics/t/values"
 
@@ -97,7 +97,7 @@ for partition, line in (9, b""), (9, b"a\n"), (64, b"b\n"):
 # A cluster that doesn't answer keeps no reader from ending.
 if KIND == "cluster":
     with open(VIEW, "rb") as file:
-        os.kill(int(os.environ["SERVER"]), signal.SIGSTOP)
+        stop(os.environ["SERVER"])
         signal.signal(signal.SIGINT, signal.default_int_handler)  # an ignored signal would be inherited
         reader = start("cat", stdin=file, stdout=subprocess.DEVNULL)
         until(lambda: Path(f"/proc/{reader.pid}/stat").read_text().split()[1:3] in (["(cat)", "S"], ["(cat)", "D"]))
