@@ -279,8 +279,8 @@ func (r *replica) advance(now time.Time) {
 			r.m.committed.Store(int64(time.Since(r.m.started)))
 			r.m.outdated.send() // the other topics may need more records now
 		}
-	} else if next >= end && !r.hasCaughtUp() && now.Sub(r.m.started) > time.Duration(r.m.committed.Load()) {
-		r.confirmed = false // commits have come during this fetch, and the next one must not wait for records
+	} else if next >= end && !r.hasCaughtUp() {
+		r.confirmed = false // commits have come since this fetch began, and the next one must not wait for records
 	}
 }
 

@@ -104,6 +104,27 @@ func TestCommitForTopicAfterListing(t *testing.T) {
 	})
 }
 
+// The last commits and the end of a quiet partition come in one fetch, and are applied in any order.
+func TestSingleRunWaitsForNoRecords(t *testing.T) {
+	for range 20 {
+		simulate(t, func(w *world) {
+			for _, l := range w.createWide("a", 8) {
+				w.produce(l, "x")
+			}
+			w.createGroupsTopic()
+			w.commit("g", "a", 1)
+			w.opts.Once = true
+			c := &listedCluster{fakeCluster: w.fakeCluster, beforeEnds: func() { <-time.After(20 * time.Millisecond) }}
+			begun := time.Now()
+			w.withMirrorOf(c, func(m *Mirror) { w.must(m.Run(w.t.Context())) })
+			if took := time.Since(begun); took > 400*time.Millisecond {
+				w.t.Fatalf("the run takes %v on the simulated clock", took)
+			}
+			w.checkGroups(dir, "g:a=1")
+		})
+	}
+}
+
 // A broker answers a fetch, takes another record, and hangs in the request for the ends beside that fetch.
 func TestWaitForEndsIsNotUpToDate(t *testing.T) {
 	simulate(t, func(w *world) {
