@@ -142,7 +142,7 @@ def check_stopped_cluster() -> None:
         write("t", b"new\n")
         watch.expect("unread")
         (child,) = children()
-        os.kill(int(child), signal.SIGSTOP)
+        stop(child)
         write("t", b"new\n")
         status("mnt/t-0")  # now klogfs knows the new end
         time.sleep(1.1)  # the kernel's names expire
