@@ -47,6 +47,8 @@ type node struct {
 	name          fullName // of a named type, or for kindName
 	defaults      []any    // for each field: its default as package json parses it, or noDefault
 	doubts        []doubt  // for each branch; nil if the JSON always shows the branch
+	// declared is the JSON of a named type. Only Conflicts has it.
+	declared map[string]any
 	// index finds a field, a symbol or a branch by its name. Only an encoder has it, and the names of branches.
 	index map[string]int
 }

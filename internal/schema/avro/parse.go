@@ -38,6 +38,8 @@ type parser struct {
 	used  []*node // the types that the root uses, and the root
 	// forEncoder keeps the values of defaults, with all digits.
 	forEncoder bool
+	// keepsJSON sets node.declared.
+	keepsJSON bool
 	// locations is nil unless the texts are the user's files.
 	locations *locations
 }

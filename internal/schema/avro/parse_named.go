@@ -22,6 +22,9 @@ func (p *parser) parseNamed(object map[string]any, space string) (*node, error) 
 	}
 	p.named[full], n.name = n, full
 	p.locations.add(n)
+	if p.keepsJSON {
+		n.declared = object
+	}
 	switch object["type"] {
 	case "enum":
 		return n, p.parseEnum(n, name, object["symbols"])

@@ -1,10 +1,9 @@
 package compat
 
 import (
+	"fmt"
 	"strings"
 	"testing"
-
-	library "github.com/twmb/avro"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
@@ -18,6 +17,10 @@ func namedRecord(name string, fields ...string) string {
 
 func field(name, kind string) string { return `{"name":"` + name + `","type":` + kind + "}" }
 
+func decimal(precision, scale int) string {
+	return fmt.Sprintf(`{"type":"bytes","logicalType":"decimal","precision":%d,"scale":%d}`, precision, scale)
+}
+
 // Avro is judged by the specification's rules for resolving schemas.
 func TestAvro(t *testing.T) {
 	a := field("a", `"int"`)
@@ -28,6 +31,14 @@ func TestAvro(t *testing.T) {
 		{"documentation", record(a), record(field("a", `"int","doc":"the \"default\": none"`)), ok, ok},
 		{"field with a default", record(a), record(a, field("b", `"int","default":1`)), ok, ok},
 		{"field without a default", record(a), record(a, field("b", `"int"`)), "no: #.b: the writer lacks", ok},
+		{"nullable field without a default", record(a), record(a, field("b", `["null","string"]`)), "no: #.b: the writer lacks", ok},
+		{"the same in other words", record(a), record(a, field("b", `[{"type":"null"},"int"]`)), no, ok},
+		{"nullable field with a bad default", record(a), record(a, field("b", `["null","int"],"default":"null"`)), "no: doesn't fit", ok},
+		{"nullable field in a reference", `"R"@R ` + record(a), `"R"@R ` + record(a, field("b", `["null","int"]`)), no, ok},
+		{"precision", decimal(9, 2), decimal(12, 2), ok, "no: decimal(9,2) can't hold the writer's decimal(12,2)"},
+		{"precision in a union", `["null",` + decimal(9, 2) + "]", `["null",` + decimal(12, 2) + "]", ok, no},
+		{"scale", decimal(9, 2), decimal(12, 3), no, no},
+		{"field and its alias", record(a, field("b", `"int"`)), record(field("b", `"int","aliases":["a"]`)), "no: matches both", no},
 		{"field named default", record(field("default", `"int"`)), record(field("default", `"long"`)), ok, no},
 		{"promotion", `"int"`, `"long"`, ok, no},
 		{"union", `"string"`, `["null","string"]`, ok, no},
@@ -46,10 +57,10 @@ func TestAvro(t *testing.T) {
 	})
 }
 
-// Large schemas are judged, but not those that would take the library gigabytes.
+// Large schemas are judged, but not those in which too many types match each other.
 func TestAvroLimits(t *testing.T) {
 	ring := func(n int) string { // each record matches each of the other ring
-		return repeat(n, `{"type":"record","name":"n<i>.R","fields":[{"name":"next","type":`, "") + `["null","n0.R"]` + strings.Repeat("}]}", n)
+		return repeat(n, `{"type":"record","name":"n<i>.R","fields":[{"name":"next","type":["null",`, "") + `"n0.R"` + strings.Repeat("]}]}", n)
 	}
 	wide := record(repeat(fixture.Size(100, 800), field("f<i>", namedRecord("R<i>", repeat(15, field("some_name_<i>", `"int"`), ","))), ","))
 	chain := `"R300"@R0 ` + namedRecord("R0") + repeat(300, "@R<i+1> "+namedRecord("R<i+1>", field("a", `"R<i>"`)), "")
@@ -57,30 +68,13 @@ func TestAvroLimits(t *testing.T) {
 	defaults := `"R60"@R0 ` + namedRecord("R0") + repeat(60, "@R<i+1> "+namedRecord("R<i+1>", twice), "")
 	long := record(field(strings.Repeat("a", 1<<17), namedRecord("S", repeat(5000, field("f<i>", `"int"`), ","))))
 	for _, c := range []struct{ reader, writer, want string }{
-		{ring(5), ring(7), no},
-		{ring(150), ring(149), "unknown: too complex"},
-		{long, " " + long, "unknown: too complex"},
+		{ring(150), ring(149), ok},
+		{ring(601), ring(599), "unknown: too complex"},
+		{long, " " + long, ok},
 		{wide, " " + wide, ok},
 		{defaults, " " + defaults, ok},
 		{chain, " " + chain, ok},
 	} {
 		expect(t, parse(schema.Avro, c.reader), parse(schema.Avro, c.writer), c.want)
-	}
-}
-
-// The branch that stands in for a default changes no verdict of the library.
-func TestAvroDefaultKeepsVerdict(t *testing.T) {
-	types := strings.Fields(`"null" "int" "long" "double" "string" "bytes" ["null","int"] ["string","long","null"]
-		{"type":"fixed","name":"F","size":0} {"type":"fixed","name":"F","size":1} {"type":"enum","name":"F","symbols":["A"]}
-		{"type":"array","items":"int"} {"type":"array","items":"long"} {"type":"map","values":"int"} "R"`)
-	types = append(types, namedRecord("S"), namedRecord("x.S", field("b", `"int"`)))
-	for _, reader := range types {
-		for _, writer := range types {
-			written, want := record(field("a", writer)), ok
-			if library.CheckCompatibility(library.MustParse(written), library.MustParse(record(field("a", reader)))) != nil {
-				want = no
-			}
-			expect(t, parse(schema.Avro, record(field("a", reader+`,"default":null`))), parse(schema.Avro, written), want)
-		}
 	}
 }

@@ -1,7 +1,7 @@
 // Package compat judges whether one schema can read what another has written, as Confluent's registry does.
 //
-// Avro follows the rules of its specification. Protobuf is judged by field numbers and types, and JSON Schema only by added and
-// removed properties. Any other change of a JSON Schema is an error, and so is a comparison that would take too long.
+// Avro follows the rules of its specification. Protobuf is judged by field numbers and types, and JSON Schema by properties, types,
+// enums and bounds. Any other change of a JSON Schema is an error, and so is a comparison that would take too long.
 package compat
 
 import (
@@ -30,7 +30,7 @@ func Validate(s *schema.Schema) (err error) {
 	}
 	switch s.Type {
 	case schema.Avro:
-		_, err = parseAvro(s, false)
+		err = validateAvro(s)
 	case schema.Protobuf:
 		_, err = protobuf.Link(s)
 	case schema.JSON:

@@ -5,6 +5,8 @@ import "strings"
 // A verdictDifference has klogfs's verdict, and the reason why Apicurio has another one.
 type verdictDifference struct{ verdict, reason string }
 
+const ignoresDecimals = "Java's library ignores a decimal's scale and precision, which the specification compares"
+
 // knownVerdictDifferences returns the differences by the name of a pair and a level. Where the registries disagree,
 // klogfs follows the format's specification and Confluent's rules.
 func knownVerdictDifferences() map[string]verdictDifference {
@@ -20,7 +22,9 @@ func knownVerdictDifferences() map[string]verdictDifference {
 	add("AVRO renamed record", both, refuses, names)
 	add("AVRO alias of a record", forward, refuses, names)
 	add("AVRO enum to longEnum", forward, refuses, "Apicurio ignores a symbol that the reader lacks")
-	add("AVRO cents to mills", both, refuses, "Java's library ignores a decimal's scale, which the specification compares")
+	add("AVRO cents to mills", both, refuses, ignoresDecimals)
+	add("AVRO mills to moreCents", both, refuses, ignoresDecimals)
+	add("AVRO cents to moreCents", forward, refuses, ignoresDecimals)
 
 	for _, group := range protobufGroups {
 		for _, pair := range typePairs("PROTOBUF", strings.Clone, strings.Fields(group)...) {

@@ -42,6 +42,8 @@ func avroPairs() []schemaPair {
 		"date":        `{"type":"int","logicalType":"date"}`,
 		"cents":       `{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}`,
 		"mills":       `{"type":"bytes","logicalType":"decimal","precision":9,"scale":3}`,
+		"moreCents":   `{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}`,
+		"named":       `["null",{"type":"enum","name":"n.E","symbols":["A"]},` + record(`"name":"n.S"`, a) + "]",
 		"record":      record(`"name":"S"`, a),
 		"longRecord":  record(`"name":"S"`, a+","+b),
 	}
@@ -56,6 +58,9 @@ func avroPairs() []schemaPair {
 		{"AVRO added field", fields(a), fields(a + "," + b)},
 		{"AVRO added field with a default", fields(a), fields(a + `,{"name":"b","type":"int","default":1}`)},
 		{"AVRO added nullable field", fields(a), fields(a + `,{"name":"b","type":["null","int"],"default":null}`)},
+		{"AVRO added nullable field without a default", fields(a), fields(a + `,{"name":"b","type":["null","int"]}`)},
+		{"AVRO added null without a default", fields(a), fields(a + `,{"name":"b","type":"null"}`)},
+		{"AVRO alias in a namespace", fields(a), record(`"name":"n.S","aliases":["R"]`, a)},
 		{"AVRO promotion with a default", fields(`{"name":"a","type":"int","default":1}`), fields(`{"name":"a","type":"long","default":1}`)},
 		{"AVRO other type with a default", fields(a), fields(`{"name":"a","type":"string","default":""}`)},
 		{"AVRO order", fields(a + "," + b), fields(b + "," + a)},

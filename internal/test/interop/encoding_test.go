@@ -41,6 +41,7 @@ func TestSerializers(t *testing.T) {
 	shell := func(t *testing.T) clusterShell { return clusterShell{t, t.TempDir(), broker.Addr()} }
 	shell(t).run(`klogfs topic create $KAFKA --topic _schemas`)
 	t.Run("Avro", func(t *testing.T) { testAvroLibrary(t, kafka, shell(t)) })
+	t.Run("Avro's verdicts", testAvroVerdicts)
 	t.Run("Streams", func(t *testing.T) { testStreams(t, kafka, shell(t)) })
 	t.Run("Apicurio", func(t *testing.T) { testApicurio(t, shell(t)) })
 }
