@@ -29,7 +29,7 @@ func TestJSONProperties(t *testing.T) {
 		{"open, any value", open(a), open(a + `,"b":{"title":"B"},"c":true`), ok, ok},
 		{
 			"moved anchor", open(`"a":{"$ref":"#t"}`, `"definitions":{"A":{"$id":"#t","type":"string"}}`),
-			open(`"a":{"$ref":"#t"}`, `"definitions":{"B":{"$id":"#t","type":"integer"}}`), unknown, unknown,
+			open(`"a":{"$ref":"#t"}`, `"definitions":{"B":{"$id":"#t","type":"integer"}}`), no, no,
 		},
 		{"open in other words", open(a, `"additionalProperties":{}`), open(a, `"additionalProperties":true`), ok, ok},
 		{"closed", closed(a), closed(both), ok, `no: lacks the property "b"`},
@@ -43,7 +43,7 @@ func TestJSONProperties(t *testing.T) {
 		{"named like an annotation", closed(a), closed(a + `,"title":{}`), ok, no},
 		{"partly open", open(a, partly), open(both, partly), `unknown: "b"`, unknown},
 		{"patterns", closed(a, pattern), closed(both, pattern), unknown, unknown},
-		{"a problem beside another change", open(a), open(`"a":{"type":"number"},`+propertyB, needsB), no, unknown},
+		{"a problem beside another change", open(a), open(`"a":{"type":"string","format":"date"},`+propertyB, needsB), no, unknown},
 	})
 }
 
@@ -57,6 +57,8 @@ func TestJSONNesting(t *testing.T) {
 		`{"items":[{},X]}`:                                   {ok, "no: #/items/1: "},
 		`{"additionalProperties":X}`:                         {ok, no},
 		`{"oneOf":[{"type":"null"},X]}`:                      {ok, no},
+		`{"allOf":[X,{"required":["a"]}]}`:                   {ok, no},
+		`{"anyOf":[{"required":["c"]},X]}`:                   {ok, "unknown: no single branch"},
 		`{"allOf":[X]}`:                                      {ok, no},
 		open(`"p":`+ref, definition):                         {ok, no},
 		open(`"p":X,"next":{"$ref":"#"}`):                    {ok, no},
@@ -66,7 +68,7 @@ func TestJSONNesting(t *testing.T) {
 		`{"oneOf":[{"type":"object"},X]}`:                    {unknown, unknown},
 		`{"dependencies":{"a":X,"b":["c"]}}`:                 {unknown, unknown},
 		`{"allOf":[X],"unevaluatedProperties":false}`:        {unknown, unknown},
-		`{"not":` + ref + `,` + definition + `}`:             {"unknown: has a $ref", unknown},
+		`{"not":` + ref + `,` + definition + `}`:             {"unknown: #/definitions/d/properties has changed", unknown},
 		`{"not":{"$ref":"r.json"},"type":"object"}@r.json X`: {unknown, unknown},
 	} {
 		with := func(inner string) string { return strings.Replace(outer, "X", inner, 1) }
@@ -77,33 +79,95 @@ func TestJSONNesting(t *testing.T) {
 	testChanges(t, schema.JSON, changes)
 }
 
+// Types, enums and bounds are judged wherever they stand. In each pair, the second schema accepts more than the first.
+func TestJSONWiderValues(t *testing.T) {
+	const text, null = `{"type":"string"}`, `{"type":"null"}`
+	var changes []change
+	for _, c := range []struct{ narrow, wide, reason string }{
+		{`{"enum":["a"]}`, `{"enum":["b","a"]}`, `allows "b"`},
+		{`{"const":"a","type":"string"}`, `{"enum":["a","b"],"type":"string"}`, `allows "b"`},
+		{`{"enum":["a"]}`, text, "only the values that it lists"},
+		{`{"enum":[1]}`, `{"enum":[1.0,9007199254740993]}`, "9007199254740993"},
+		{`{"enum":[{"title":"a"}]}`, `{"enum":[{"title":"a"},{"title":"b"}]}`, `{"title":"b"}`},
+		{`{"enum":["ab"]}`, `{"type":"string","minLength":2,"maxLength":2}`, "lists"},
+		{`{"const":true}`, `{"type":"boolean"}`, "allows false"},
+		{text, `{"type":["string","null"]}`, "allows null"},
+		{text, `{"anyOf":[` + text + "," + null + `],"default":null}`, "allows null"},
+		{text, `{"oneOf":[` + null + "," + text + "]}", "allows null"},
+		{`{"type":["string","null"]}`, `{"anyOf":[{"type":"integer"},` + text + "," + null + "]}", "allows integers"},
+		{`{"type":"string","format":"date"}`, `{"anyOf":[{"type":"string","format":"date"},` + null + "]}", "allows null"},
+		{`{"type":"string","connect.index":1}`, `{"oneOf":[` + null + "," + text + `],"connect.index":1}`, "allows null"},
+		{`{"type":"array","items":` + text + "}", `{"anyOf":[{"type":"array","items":` + text + "}," + null + "]}", "allows null"},
+		{`{"$ref":"#/$defs/A"}`, `{"anyOf":[{"$ref":"#/$defs/A"},` + null + "]}", "allows null"},
+		{`{"anyOf":[{"$ref":"#/$defs/A"},{"$ref":"#/$defs/B"}]}`, `{"anyOf":[{"$ref":"#/$defs/B"},{"$ref":"#/$defs/A"},` + null + "]}", "allows null"},
+		{`{"type":"integer"}`, `{"type":"number"}`, "allows fractions"},
+		{`{"type":"integer"}`, `{"anyOf":[{"type":"integer"},{"type":"number"}]}`, "allows fractions"},
+		{`{"minimum":1}`, `{"minimum":0.5}`, "minimum"},
+		{`{"exclusiveMaximum":5}`, `{"maximum":5}`, "maximum"},
+		{`{"type":"integer","exclusiveMinimum":0}`, `{"type":"number","minimum":1}`, "fractions"},
+		{`{"maxLength":5}`, `{"maxLength":6}`, "maxLength"},
+		{`{"minLength":1}`, `{"minLength":0}`, "minLength"},
+		{`{"minItems":1,"maxItems":2}`, `{"maxItems":3}`, "minItems"},
+		{`{"maxProperties":1}`, `{}`, "maxProperties"},
+		{`false`, `true`, "the writer allows"},
+	} {
+		for _, place := range []string{
+			`"properties":{"p":X}`, `"items":{"additionalProperties":X}`, `"anyOf":[{"type":"array","items":X},` + null + "]",
+			`"properties":{"p":{"$ref":"#/definitions/a%20~1b"},"next":{"$ref":"#"}},"definitions":{"a /b":X}`,
+			`"properties":{"p":X,"q":{"oneOf":[{"$ref":"#/$defs/A"},{"$ref":"#/$defs/B"}]}}`,
+		} {
+			outer := `{"$defs":{"A":` + closed(propertyA) + `,"B":` + closed(propertyB) + "}," + place + "}"
+			with := func(inner string) string { return strings.Replace(outer, "X", inner, 1) }
+			changes = append(changes, change{c.wide, with(c.narrow), with(c.wide), ok, "no: " + c.reason})
+		}
+	}
+	testChanges(t, schema.JSON, changes)
+}
+
+// What a keyword means depends on the draft, and on the keywords around it.
+func TestJSONContext(t *testing.T) {
+	const draft4, text = `{"$schema":"http://json-schema.org/draft-04/schema#",`, `,"definitions":{"t":{"type":"string"}}}`
+	testChanges(t, schema.JSON, []change{
+		{"exclusive in draft 4", draft4 + `"minimum":1,"exclusiveMinimum":true}`, draft4 + `"minimum":1}`, ok, no},
+		{"const in draft 4", draft4 + `"const":1}`, draft4 + `"enum":[1,2]}`, no, unknown},
+		{"another draft", draft4 + `"type":"string"}`, `{"type":"string"}`, unknown, unknown},
+		{"null twice in a oneOf", `{"oneOf":[{"type":"null"},{"type":"string"}]}`, `{"oneOf":[{"type":"null"},{"type":["string","null"]}]}`, unknown, unknown},
+		{"beside a $ref", `{"$ref":"#/definitions/t","maxLength":1` + text, `{"type":"string","maxLength":1}`, unknown, unknown},
+		{"bound beside a $ref", `{"$ref":"#/definitions/t","maxLength":1` + text, `{"$ref":"#/definitions/t","maxLength":2` + text, ok, no},
+		{"written out", `{"$ref":"#/definitions/t"` + text, `{"type":"string"}`, ok, ok},
+		{"definition for others", `{"definitions":{"t":{"enum":[1]}}}`, `{"definitions":{"t":{"enum":[1,2]}}}`, ok, no},
+		{"own name", `{"$id":"http://example.com/1"}`, `{"$id":"http://example.com/2"}`, ok, ok},
+		{"new reference", closed(""), closed(`"p":{"$ref":"r"}`) + "@r {}", ok, no},
+		{"renamed reference", `{"$ref":"a/r"}@a/r {}`, `{"$ref":"a/r"}@r false`, no, ok},
+		{"endless", `{"type":"string"}`, `{"anyOf":[{"$ref":"#"}]}`, "unknown: without end", unknown},
+	})
+}
+
 // No other change passes for compatible.
 func TestJSONOtherChanges(t *testing.T) {
 	var changes []change
 	for _, pair := range [][2]string{
-		{`{"type":"integer"}`, `{"type":"number"}`},
-		{`{}`, `{"maxLength":1}`},
-		{`{}`, `{"const":null}`},
-		{`{}`, `{"items":false}`},
-		{`{}`, `{"connect.type":"int32"}`},
-		{`true`, `false`},
+		{`{"connect.type":"int16"}`, `{"connect.type":"int32"}`},
 		{`{"format":"date"}`, `{"format":"email"}`},
-		{`{"const":9007199254740992}`, `{"const":9007199254740993}`},
-		{`{"enum":[{"title":"a"}]}`, `{"enum":[{"title":"b"}]}`},
+		{`{"pattern":"(?=a)(a)\\1"}`, `{"pattern":"[[:alpha:]]"}`},
+		{`{"multipleOf":2}`, `{"multipleOf":4}`},
 		{`{"items":{}}`, `{"items":[{}]}`},
-		{`{"anyOf":[{"type":"string"}]}`, `{"anyOf":[{"type":"string"},{"type":"null"}]}`},
 		{`{"dependencies":{"a":["b"]}}`, `{"dependencies":{"a":["c"]}}`},
-		{`{"additionalProperties":{"type":"string"}}`, `{"additionalProperties":true}`},
 		{`{"not":{"required":["a"]}}`, `{"not":{"required":["b"]}}`},
-		{`{"$id":"#a"}`, `{"$id":"#b"}`},
-		{`{"$ref":"#"}`, `{"$ref":"#/properties/p/definitions/d","definitions":{"d":{}}}`},
+		{`{"not":{"enum":[1]}}`, `{"not":{"enum":[1,2]}}`},
+		{`{"oneOf":[{"maximum":1},{"minimum":3}]}`, `{"oneOf":[{"maximum":4},{"minimum":3}]}`},
 	} {
 		changes = append(changes, change{pair[1], open(`"p":` + pair[0]), open(`"p":` + pair[1]), "unknown: #/properties/p/", unknown})
 	}
-	testChanges(t, schema.JSON, append(changes,
-		change{"own name", `{"$id":"http://example.com/1"}`, `{"$id":"http://example.com/2"}`, ok, ok},
-		change{"patterns", `{"pattern":"(?=a)(a)\\1"}`, `{"pattern":"[[:alpha:]]"}`, unknown, unknown},
-		change{"new reference", closed(""), closed(`"p":{"$ref":"r"}`) + "@r {}", ok, no},
-		change{"renamed reference", `{"$ref":"a/r"}@a/r {}`, `{"$ref":"a/r"}@r false`, unknown, unknown},
-	))
+	testChanges(t, schema.JSON, changes)
+}
+
+// Trying the branches of an anyOf can take exponential time.
+func TestJSONLimits(t *testing.T) {
+	const level = `"d<i>":{"anyOf":[{"items":{"$ref":"#/$defs/d<i+1>"}},{"items":{"$ref":"#/$defs/d<i+1>"}}]}`
+	ending := func(last string) *schema.Schema {
+		return parse(schema.JSON, `{"$ref":"#/$defs/d0","$defs":{`+repeat(40, level, ",")+`,"d40":`+last+"}}")
+	}
+	expect(t, ending(`{"maximum":2}`), ending(`{"maximum":1}`), ok)
+	expect(t, ending(`{"maximum":1}`), ending(`{"maximum":2}`), "unknown: too complex")
 }

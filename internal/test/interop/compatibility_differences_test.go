@@ -21,6 +21,10 @@ func knownVerdictDifferences() map[string]verdictDifference {
 	const names = "Apicurio ignores the name of a record, which the specification compares"
 	add("AVRO renamed record", both, refuses, names)
 	add("AVRO alias of a record", forward, refuses, names)
+	add("AVRO alias in a namespace", both, refuses, names)
+	const namespaces = "Apicurio compares the namespace of an enum, which the specification ignores"
+	add("AVRO enum to named", backward, accepts, namespaces)
+	add("AVRO defaultEnum to named", backward, accepts, namespaces)
 	add("AVRO enum to longEnum", forward, refuses, "Apicurio ignores a symbol that the reader lacks")
 	add("AVRO cents to mills", both, refuses, ignoresDecimals)
 	add("AVRO mills to moreCents", both, refuses, ignoresDecimals)
@@ -49,9 +53,6 @@ func knownVerdictDifferences() map[string]verdictDifference {
 		open, closed := "JSON open "+place+": ", "JSON closed "+place+": "
 		add(open+"added property for any value", backward, accepts, "Apicurio refuses it, though no value becomes invalid")
 		add(closed+"added required property with a default", backward, accepts, "Apicurio ignores defaults")
-		for _, pair := range []string{open + "type", closed + "type", open + "added limit", closed + "added limit"} {
-			add(pair, both, cannotJudge, "klogfs judges only added and removed properties")
-		}
 	}
 	return known
 }

@@ -127,6 +127,9 @@ func jsonSchemaPairs() (pairs []schemaPair) {
 			{"newly required", object(a, ""), object(a, `"a"`)},
 			{"opened", strings.Replace(object(a, ""), "true", "false", 1), strings.Replace(object(a, ""), "false", "true", 1)},
 			{"type", object(a, ""), object(`"a":{"type":"integer"}`, "")},
+			{"longer enum", object(`"a":{"enum":["x"]}`, ""), object(`"a":{"enum":["x","y"]}`, "")},
+			{"number", object(`"a":{"type":"integer"}`, ""), object(`"a":{"type":"number"}`, "")},
+			{"higher limit", object(`"a":{"type":"number","maximum":1}`, ""), object(`"a":{"type":"number","maximum":2}`, "")},
 			{"added limit", object(a, ""), object(`"a":{"type":"string","maxLength":5}`, "")},
 		}
 		for place, outer := range map[string]string{
