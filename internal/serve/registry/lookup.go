@@ -68,9 +68,8 @@ func (r *request) find() (none catalog.Registration, _ error) {
 	if err != nil {
 		return none, err
 	}
-	versions = slices.DeleteFunc(versions, func(v catalog.Registration) bool {
-		return v.Type != wanted.Type || !r.hasReferences(v, wanted.References) || !v.Includes(wanted.Contract)
-	})
+	all := slices.DeleteFunc(versions, func(v catalog.Registration) bool { return v.Type != wanted.Type || !v.Includes(wanted.Contract) })
+	versions = slices.DeleteFunc(slices.Clone(all), func(v catalog.Registration) bool { return !r.hasReferences(v, wanted.References) })
 	for _, v := range slices.Backward(versions) {
 		if v.Text == wanted.Text {
 			return v, nil
@@ -83,6 +82,9 @@ func (r *request) find() (none catalog.Registration, _ error) {
 		if r.isWrittenAs(v, wanted.Text) {
 			return v, nil
 		}
+	}
+	if v, ok := r.lastWrittenOut(all, catalog.Registration{Type: wanted.Type, Text: wanted.Text, References: wanted.References}); ok {
+		return v, nil
 	}
 	return none, refuse(codeNoSchema, "Schema not found")
 }
@@ -158,55 +160,4 @@ func (r *request) isWrittenAs(v catalog.Registration, text string) bool {
 // countValues returns an upper bound of the number of values in some JSON.
 func countValues(text string) int {
 	return 1 + strings.Count(text, ",") + strings.Count(text, "[") + strings.Count(text, "{")
-}
-
-// plainAvro returns the JSON of an Avro schema without namespaces, and without what Avro's library leaves out when it prints one.
-func plainAvro(node any, space string) any {
-	switch n := node.(type) {
-	case string:
-		return n[strings.LastIndexByte(n, '.')+1:]
-	case []any:
-		for i := range n {
-			n[i] = plainAvro(n[i], space)
-		}
-	case map[string]any:
-		space = qualifyAliases(n, space)
-		delete(n, "namespace")
-		if n["order"] == "ascending" {
-			delete(n, "order")
-		}
-		if aliases, ok := n["aliases"].([]any); ok && len(aliases) == 0 {
-			delete(n, "aliases")
-		}
-		for _, key := range []string{"name", "type", "fields", "items", "values"} {
-			if child, ok := n[key]; ok {
-				n[key] = plainAvro(child, space)
-			}
-		}
-		if len(n) == 1 && n["type"] != nil {
-			return n["type"]
-		}
-	}
-	return node
-}
-
-// qualifyAliases gives the aliases of a named type their full names. It returns the namespace within the object.
-func qualifyAliases(n map[string]any, space string) string {
-	if kind, _ := n["type"].(string); !slices.Contains([]string{"record", "error", "enum", "fixed"}, kind) {
-		return space
-	}
-	if own, ok := n["namespace"].(string); ok {
-		space = own
-	}
-	name, _ := n["name"].(string)
-	if i := strings.LastIndexByte(name, '.'); i >= 0 {
-		space = name[:i]
-	}
-	aliases, _ := n["aliases"].([]any)
-	for i, alias := range aliases {
-		if short, ok := alias.(string); ok && !strings.Contains(short, ".") {
-			aliases[i] = space + "." + short
-		}
-	}
-	return space
 }

@@ -38,7 +38,10 @@ func (r *request) registered(c candidate) (_ catalog.Registration, ok bool) {
 	versions := slices.DeleteFunc(r.liveVersions(c.Version), func(v catalog.Registration) bool {
 		return c.ID != 0 && c.ID != v.ID || c.Version.Number != 0 && c.Version != v.Version || !v.Includes(c.Contract)
 	})
-	return r.lastWithSchema(versions, c)
+	if v, ok := r.lastWithSchema(versions, c); ok {
+		return v, true
+	}
+	return r.lastWrittenOut(versions, c.Registration)
 }
 
 // admit checks that a subject may get a new version, and completes the candidate.

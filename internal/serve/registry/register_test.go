@@ -74,6 +74,42 @@ func TestRegister(t *testing.T) {
 	)
 }
 
+// TestWrittenOut: an Avro schema with its references written out is the version that has these references.
+func TestWrittenOut(t *testing.T) {
+	const kind = `{"type":"enum","name":"Kind","namespace":"geo","aliases":["Sort"],"symbols":["A"]}`
+	address := func(kind, doc string) string {
+		return `{"type":"record","name":"geo.Address","doc":"` + doc + `","fields":[{"name":"kind","type":` + kind + "}]}"
+	}
+	order := func(first, second, third string) string {
+		return record(`{"name":"a","type":`+first+"}", `{"name":"b","type":["null",`+second+`],"default":null}`,
+			`{"name":"c","type":{"type":"array","items":`+third+"}}")
+	}
+	uses := func(name string) string {
+		return `,"references":[{"name":"geo.` + name + `","subject":"` + name + `","version":1}]`
+	}
+	whole := order(kind, address(`"Kind"`, "d"), `"geo.Address"`)
+	r := newWritableRig(t, logstore.Options{})
+	r.check(
+		register("Kind", kind, ""), `"id":1,`,
+		register("Address", address(`"Kind"`, "d"), uses("Kind")), `"id":2,`,
+		register("s", order(`"geo.Kind"`, `"geo.Address"`, `"geo.Address"`), uses("Address")), `"id":3,`,
+		post("/subjects/s", whole, ""), `"version":1,"id":3,`,
+		register("s", whole, ""), `"version":1,"id":3,`,
+		post("/subjects/Address", address(strings.Replace(kind, `"namespace":"geo",`, "", 1), "d"), ""), `"id":2,`,
+		"GET /subjects/s/versions", "[1]",
+
+		post("/subjects/s", order(kind, address(`"Kind"`, "other"), `"geo.Address"`), ""), code(40403),
+		post("/subjects/s", strings.Replace(whole, "Sort", "x.Sort", 1), ""), code(40403),
+		post("/subjects/s", strings.ReplaceAll(whole, "geo", "gis"), ""), code(40403),
+		register("other", whole, ""), `"id":4,`,
+
+		// A version that has this very text keeps its ID.
+		register("other", order(`"geo.Kind"`, `"geo.Address"`, `"geo.Address"`), uses("Address")), `"version":2,"id":3,`,
+		post("/subjects/other", whole, ""), `"version":1,"id":4,`,
+		register("other", whole, ""), `"version":1,"id":4,`,
+	)
+}
+
 // TestSimilarSchemas: the namespace of an alias and the members of a oneof are more than spelling.
 func TestSimilarSchemas(t *testing.T) {
 	aliased := func(alias string) string { return `{"type":"fixed","name":"x.F","size":1,"aliases":["` + alias + `"]}` }
