@@ -23,7 +23,9 @@ func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() W
 		lines, isLines := w.(*produce.LineWriter)
 		if schemas, ok := m.opts.Schemas.(schemaEncoder); ok && isLines {
 			encoder := schemas.EncoderFor(p.TopicPartition(), id)
-			m.recent.AllowPlainJSON(context.Background(), encoder, p.TopicPartition().Topic) // the read has its own time limit
+			ctx, topic := context.Background(), p.TopicPartition().Topic // the reads have their own time limit
+			m.recent.AllowPlainJSON(ctx, encoder, topic)
+			m.recent.GuardHeaders(ctx, encoder, topic)
 			lines.SetEncoder(m.interruptible(encoder))
 		}
 		return w

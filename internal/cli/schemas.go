@@ -66,7 +66,10 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 			return nil, usage("--decode: %v", err)
 		}
 	}
-	var err error
+	err := opts.Serdes.Check()
+	if err != nil {
+		return nil, usage("--decode: %v", err)
+	}
 	opts.Files, err = readSchemaFiles(c, opts.Serdes.Files())
 	if err != nil {
 		return nil, err

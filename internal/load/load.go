@@ -29,7 +29,8 @@ type Options struct {
 	KeepPartition bool
 	// DryRun checks all lines, and stores nothing.
 	DryRun bool
-	// Force stores the lines of an input that is no text, such as an archive, and tombstones whose keys lack the schema of the topic's keys.
+	// Force stores the lines of an input that is no text, such as an archive. It also stores tombstones and values that lack the
+	// schema ID of the topic's others.
 	Force bool
 	// AnyCodec lets a mount encode plain lines, with its own codec.
 	AnyCodec bool
@@ -60,6 +61,9 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 	to.look = newest.NewLook(ctx, opts.Topic)
 	defer to.look.Wait(ctx)
 	newest.AllowPlainJSON(ctx, opts.Syntax.Encoder, opts.Topic)
+	if !opts.Force {
+		newest.GuardHeaders(ctx, opts.Syntax.Encoder, opts.Topic)
+	}
 	opts.Syntax.Router = newRouter(ctx, s, newest, to, &opts)
 	blockBytes := localBlockBytes
 	if s.Info().Slow() {

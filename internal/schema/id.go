@@ -144,3 +144,11 @@ func HasID(r *batch.Record) bool {
 	}
 	return false
 }
+
+// NewestValues tells how the newest values of a topic begin.
+type NewestValues struct {
+	// IDs has those that they seem to have, each once.
+	IDs []ID
+	// AreLikeGlue is set if there are some, and all begin like the records of AWS Glue.
+	AreLikeGlue bool
+}

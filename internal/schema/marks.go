@@ -3,7 +3,7 @@ package schema
 import "klogfs/batch"
 
 // Marks has the positions in JSON where strings begin that stand for numbers or times, in ascending order. They let a search
-// tell a decimal from a text that only looks like one.
+// tell a decimal from a text that only looks like one. A marked object is a google.protobuf.Any that couldn't be unpacked.
 type Marks []int
 
 // A Marker is format.Schemas that can also tell these positions. Its methods are like AppendKey and AppendValue. If they
@@ -15,9 +15,12 @@ type Marker interface {
 
 // Mark notes that the string that is written next stands for a number or a time. The writer's own methods for decimals,
 // floats and times call it.
-func (w *Writer) Mark() {
+func (w *Writer) Mark() { w.MarkAt(len(w.B)) }
+
+// MarkAt marks a position after the last mark.
+func (w *Writer) MarkAt(position int) {
 	if w.Marks != nil {
-		*w.Marks = append(*w.Marks, len(w.B))
+		*w.Marks = append(*w.Marks, position)
 	}
 }
 

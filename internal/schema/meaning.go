@@ -36,6 +36,16 @@ func Pair(values, keys Meaning) (*Schema, error) {
 	return pair, nil
 }
 
+// OwnedPair is like Pair, for meanings whose Ownership is known.
+func OwnedPair(values, keys Meaning) (*Schema, error) {
+	pair, err := Pair(values, keys)
+	for s := pair; s != nil; s = s.Key {
+		s.OfValues = values.Err == nil && values.Ownership.IsOwn()
+		s.OfKeys = keys.Err == nil && keys.Ownership.IsOwn()
+	}
+	return pair, err
+}
+
 func (m Meaning) half() *Schema {
 	if m.Err != nil {
 		return &Schema{Unusable: m.Err.Error()}

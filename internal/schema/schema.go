@@ -43,6 +43,9 @@ type Schema struct {
 	Key *Schema `json:"-"`
 	// Foreign is set if all of its subjects were made for other data than the topic's keys.
 	Foreign bool `json:"foreignToKeys,omitempty"`
+	// OfValues and OfKeys are set if a subject of the topic's values, or of its keys, is known to have the schema.
+	OfValues bool `json:"ofValues,omitempty"`
+	OfKeys   bool `json:"ofKeys,omitempty"`
 	// Unusable is set instead of the schema if the ID has one only for the keys, or only for the values. It has the reason.
 	Unusable string `json:"unusable,omitempty"`
 }

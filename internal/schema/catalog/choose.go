@@ -26,7 +26,7 @@ func (s Snapshot) Find(id schema.ID, topic string) (*schema.Schema, error) {
 	values := schema.Owner{Topic: topic}
 	keys := schema.Owner{Topic: topic, Keys: true}
 	forKeys := keys.Associated(s.associations(keys), find)
-	found, err := schema.Pair(values.Associated(s.associations(values), find), forKeys)
+	found, err := schema.OwnedPair(values.Associated(s.associations(values), find), forKeys)
 	if err == nil && forKeys.Err == nil {
 		found.ForKeys().Foreign = forKeys.Ownership.IsForeign()
 	}

@@ -69,7 +69,7 @@ func (l *lookup) pair(ctx context.Context, topic string) (*schema.Schema, error)
 	case errors.As(forKeys.Err, new(*failure)):
 		return nil, forKeys.Err
 	}
-	return schema.Pair(forValues, forKeys)
+	return schema.OwnedPair(forValues, forKeys)
 }
 
 // meaning returns what the ID means for the keys or values of a topic.

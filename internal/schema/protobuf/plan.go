@@ -22,6 +22,7 @@ type decoder struct {
 	own         []*plan            // the messages that a payload can be, each before those within it
 	byShortName map[string][]*plan // of own
 	only        *plan              // nil unless the schema names the message; then payloads have no indexes
+	forGlue     []*plan            // of the file that has only
 }
 
 // A plan has what is known about a message type before a payload is read.

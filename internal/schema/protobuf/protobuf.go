@@ -41,6 +41,7 @@ func (l *loader) compile(s *schema.Schema) (_ *decoder, err error) {
 	others := slices.DeleteFunc(l.loaded, func(file protoreflect.FileDescriptor) bool { return file == own })
 	d := newDecoder(append(others, own)...)
 	d.only = d.plans[protoreflect.FullName(s.Message)]
+	d.forGlue = d.listForGlue(d.only)
 	if len(d.top) == 0 && d.only == nil {
 		return nil, errors.New("it defines no message")
 	}

@@ -120,6 +120,7 @@ const anyCopies, anySlack = 3, 64 << 10
 
 func anyMessage(r *renderer, p *plan, m message) (bool, error) {
 	url, packed := r.bytes(p.get(m, 1)), p.get(m, 2)
+	start := len(r.w.B)
 	if err := r.open('{'); err != nil {
 		return true, err
 	}
@@ -131,6 +132,9 @@ func anyMessage(r *renderer, p *plan, m message) (bool, error) {
 	switch {
 	case err != nil:
 	case inner == nil:
+		if len(url) > 0 {
+			r.w.MarkAt(start)
+		}
 		r.w.Raw(`,"value":`)
 		r.w.Bytes(r.bytes(packed))
 	case inner.special != nil:

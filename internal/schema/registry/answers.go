@@ -33,8 +33,8 @@ type answer struct {
 
 	decoder shortcut[schema.Decoder]
 	encoder shortcut[schema.Encoder]
-	// These are set after a warning: of a record that isn't decoded, and of one that seems to have another schema.
-	logged, loggedDoubt atomic.Bool
+	// These are set after a warning: of a record that isn't decoded, that seems to have another schema, or a header.
+	logged, loggedDoubt, loggedHeader atomic.Bool
 }
 
 func newAnswer(id schema.ID, s *schema.Schema, err error) *answer {
@@ -55,6 +55,8 @@ type answers struct {
 	e    *edition
 	file *answer                // nil unless the user has named a file for them
 	last atomic.Pointer[answer] // what get has returned last
+	// subject is nil until data that fits the file has begun like an ID. See latestID.
+	subject atomic.Pointer[int32]
 	// missing is how many of them are errors.
 	missing     atomic.Int32
 	mostMissing int32
@@ -158,7 +160,7 @@ func (all *answers) hold(known func() contents) bool {
 	all.mu.RLock()
 	given, frozen := slices.Collect(maps.Values(all.byID)), all.frozen
 	all.mu.RUnlock()
-	if frozen != nil && *frozen != known() {
+	if frozen != nil && *frozen != known() || all.hasNewVersion() {
 		return false
 	}
 	return !slices.ContainsFunc(given, func(a *answer) bool {

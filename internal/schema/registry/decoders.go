@@ -23,12 +23,13 @@ const (
 // decoders decodes payloads with the schemas of answers.
 type decoders struct {
 	compiler[schema.Decoder]
-	large   chan struct{}
-	connect *connectjson.Decoder
+	// large has a place for each large payload that is decoded, and inflating for each that is decompressed.
+	large, inflating chan struct{}
+	connect          *connectjson.Decoder
 }
 
 func newDecoders() *decoders {
-	return &decoders{newCompiler(compile), make(chan struct{}, mostLarge), connectjson.NewDecoder()}
+	return &decoders{newCompiler(compile), make(chan struct{}, mostLarge), make(chan struct{}, mostLarge), connectjson.NewDecoder()}
 }
 
 func compile(s *schema.Schema) (schema.Decoder, error) {
@@ -50,6 +51,8 @@ type payload struct {
 	message string
 	// isJSON is set if the payload is JSON, whatever its schema is.
 	isJSON, debezium bool
+	// isGlue is set if the payload must still begin with Glue's header.
+	isGlue bool
 	// about and marks are as in a field.
 	about *[]byte
 	marks *schema.Marks
@@ -62,12 +65,15 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	if a.err != nil {
 		return dst, a.err
 	}
+	if p.isGlue {
+		return d.decodeGlue(dst, a, p)
+	}
 	c := d.of(a, &a.decoder)
 	switch size := len(p.Data); {
 	case c.err != nil:
 		return dst, fmt.Errorf("schema %s can't be used: %w", a.name, c.err)
 	case size > schema.MaxPayload:
-		return dst, fmt.Errorf("can't be decoded with schema %s: it has more than %d MiB", a.name, schema.MaxPayload>>20)
+		return dst, a.misfit(fmt.Errorf("it has more than %d MiB", schema.MaxPayload>>20))
 	case size > largePayload:
 		d.large <- struct{}{}
 		defer func() { <-d.large }()
@@ -94,9 +100,14 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	writers.Put(w)
 	if err != nil {
 		p.marks.DropFrom(len(dst))
-		return dst, fmt.Errorf("can't be decoded with schema %s: %w", a.name, err)
+		return dst, a.misfit(err)
 	}
 	return text, nil
+}
+
+// misfit returns the error for a payload that can't be decoded with the answer's schema.
+func (a *answer) misfit(cause error) error {
+	return fmt.Errorf("can't be decoded with schema %s: %w", a.name, cause)
 }
 
 // writers saves an allocation for each payload. A writer escapes to the heap when it is passed to a decoder. Each has a

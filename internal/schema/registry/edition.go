@@ -33,7 +33,7 @@ func (all *editions) current() format.Schemas {
 	switch {
 	case e.keys.missing.Load()+e.values.missing.Load() > 0:
 		all.checking.Await(all.r.ctx, 0, timelimit.Of(checkPatience), all.renew)
-	case e.inUse.Load():
+	case e.inUse.Load(), e.keys.subject.Load() != nil, e.values.subject.Load() != nil:
 		all.checking.Await(all.r.ctx, maxAge, timelimit.Of(checkPatience), all.renew)
 	}
 	return all.last.Load()
@@ -53,7 +53,7 @@ func (all *editions) newEdition(number uint64) *edition {
 	e.keys.e, e.keys.mostMissing = e, mostMissingKeys
 	e.values.e, e.values.mostMissing = e, mostMissingValues
 	e.keys.file = all.r.files[e.serde.KeyFile]
-	e.values.file = all.r.files[e.serde.ValueFile]
+	e.values.file = all.r.valueFile(&e.serde)
 	return e
 }
 

@@ -33,6 +33,9 @@ type Encoder struct {
 	// checkTopic is nil, or as in CheckTopicWith. takesJSON is set once the topic is known to take plain JSON.
 	checkTopic func() error
 	takesJSON  atomic.Bool
+	// newestValues is nil, or as in CheckHeadersWith. takesHeaderless is set once values may be written without a header.
+	newestValues    func() (schema.NewestValues, error)
+	takesHeaderless atomic.Bool
 }
 
 // NewEncoder returns an encoder for the topic of a partition.

@@ -37,7 +37,7 @@ func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []b
 	if hasSimpleType(about) {
 		return e.simpleDisagrees(r, s, data, decoded)
 	}
-	if e.fileOf(s) != nil && bytes.Contains(about, []byte(`"file"`)) {
+	if e.fileOf(s) != nil && (bytes.Contains(about, []byte(`"file"`)) || bytes.Contains(about, []byte(`"`+serde.Glue+`"`))) {
 		return e.fileDisagrees(s, data, decoded)
 	}
 	if s == valueSide && isPlainJSON(r, data, about) {

@@ -17,7 +17,7 @@ import (
 // encode appends a key or value to buf, and also returns the part that it has appended. null is a tombstone, or no key,
 // unless the line names a schema that has such a value.
 func (e *Encoder) encode(buf []byte, r *format.ProducerRecord, s *side, v *value.Value, c Choice) (_, data []byte, err error) {
-	if v.Kind == value.Null && !c.hasSchema() && c.file == "" && c.simple != serde.JSON && c.simple != serde.ConnectJSON {
+	if v.Kind == value.Null && !c.hasSchema() && c.file == "" && c.simple != serde.JSON && c.simple != serde.ConnectJSON && c.simple != serde.Glue {
 		return buf, nil, nil
 	}
 	c = e.complete(c, s)
@@ -25,6 +25,9 @@ func (e *Encoder) encode(buf []byte, r *format.ProducerRecord, s *side, v *value
 	encodeInner := func(buf []byte, v *value.Value) ([]byte, error) {
 		if c.simple == serde.ConnectJSON {
 			return buf, errConnectJSON
+		}
+		if c.simple == serde.Glue {
+			return buf, errGlue
 		}
 		if c.simple != "" {
 			return c.simple.Encode(buf, v)
@@ -78,7 +81,7 @@ func (e *Encoder) appendWithSchema(buf []byte, r *format.ProducerRecord, s *side
 	} else if a == nil {
 		return e.appendPlain(buf, v)
 	}
-	if a.schema.File != "" {
+	if a == e.fileOf(s) {
 		return e.appendByFile(buf, r, s, v, c.Variant)
 	}
 	start := len(buf)

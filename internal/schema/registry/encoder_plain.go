@@ -24,7 +24,7 @@ func (e *Encoder) mayBePlainJSON(r *format.ProducerRecord, v *value.Value, c Cho
 	c = e.complete(c, valueSide)
 	namesSchema := c.hasSchema() || c.file != "" || c.Message != "" || len(c.Branches) > 0 || c.AvroJSON
 	namesType := c.simple != "" || c.window != ""
-	hasSerializer := e.serde.ValueFile != "" || e.serde.Apicurio != "" || e.serde.ConnectJSON || e.serde.Debezium
+	hasSerializer := e.fileOf(valueSide) != nil || e.serde.Apicurio != "" || e.serde.ConnectJSON || e.serde.Debezium
 	return v.Kind != value.Null && e.checkTopic != nil && !namesSchema && !namesType && !hasSerializer && !hasValueID(r)
 }
 

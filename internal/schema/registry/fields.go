@@ -122,6 +122,7 @@ func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.
 	if err == nil || mayBeNumber {
 		return dst, nil
 	}
+	err = e.withFormat(err, f.data)
 	e.r.warn(a, e.tp, f.r.Offset, err)
 	return dst, err
 }

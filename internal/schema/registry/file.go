@@ -47,16 +47,24 @@ func (f *field) hasIDHeader() bool {
 	return false
 }
 
-// appendByFile decodes a field with the user's file. That comes before the registry, because plain Avro often begins like an ID.
+// appendByFile decodes a field with the user's file. Plain Avro often begins like an ID, so only one of the topic's own subject
+// comes before the file.
 func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) ([]byte, error) {
-	p.Data = f.data
+	if own := e.ownSchemaOf(f, from, p); own != nil {
+		if text, err := e.r.decoders.decode(dst, own, p); err == nil {
+			return text, nil
+		}
+	}
+	p.Data, p.isGlue = f.data, e.serde.Glue != ""
 	text, err := e.r.decoders.decode(dst, from.file, p)
 	if err == nil {
 		if p.doubt != "" {
 			e.warnOfDoubt(from.file, f, p.doubt)
 		}
+		e.warnOfHeader(f, from)
 		return text, nil
 	}
+	p.isGlue = false
 	if registered := e.locate(f, from, p); registered != nil { // the topic may be moving to a registry
 		text, withID := e.r.decoders.decode(dst, registered, p)
 		if withID == nil {
@@ -64,8 +72,17 @@ func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) 
 		}
 		err = fmt.Errorf("%w; if it begins with an ID, %w", err, withID)
 	}
+	err = e.withFormat(err, f.data)
 	e.r.warn(from.file, e.tp, f.r.Offset, err)
 	return dst, err
+}
+
+// withFormat adds the name of another format to an error, if the data begins like it.
+func (e *edition) withFormat(err error, data []byte) error {
+	if hint := serde.Hint(data); hint != "" && (e.serde.Glue == "" || !serde.IsLikeGlue(data)) {
+		return fmt.Errorf("%w; %s", err, hint)
+	}
+	return err
 }
 
 // warnOfDoubt is needed even for unknown fields, because a filter or a count doesn't show them.
@@ -83,7 +100,15 @@ func (e *Encoder) fileOf(s *side) *answer {
 	if s == keySide {
 		return e.r.files[e.serde.KeyFile]
 	}
-	return e.r.files[e.serde.ValueFile]
+	return e.r.valueFile(&e.serde)
+}
+
+// valueFile returns the schema for the values of a topic with some options, or nil.
+func (r *Registry) valueFile(o *serde.Options) *answer {
+	if o.Glue == serde.GlueJSON {
+		return r.glueJSON
+	}
+	return r.files[o.ValueFile]
 }
 
 // lacksFile returns the error for a line that was decoded with a file, if the topic has none.
@@ -107,6 +132,14 @@ func (e *Encoder) appendByFile(buf []byte, r *format.ProducerRecord, s *side, v 
 	if i := lastHeader(r.Headers, s.header); i >= 0 && r.Headers[i].Value != nil {
 		return buf, fmt.Errorf("%w: the header %s names another one than --decode; remove the header", format.ErrNoSchema, s.header)
 	}
+	if e.serde.Glue != "" {
+		return buf, errGlue
+	}
+	if s == valueSide {
+		if err := e.checkHeaderless(); err != nil {
+			return buf, err
+		}
+	}
 	variant.Message = "" // the line's is that of the topic where it was read
 	return e.appendPayload(buf, e.fileOf(s), v, variant)
 }
@@ -119,7 +152,7 @@ func (e *Encoder) isErrorOfFile(text []byte) bool {
 
 // fileDisagrees is like disagrees, for a side that was decoded with the user's file.
 func (e *Encoder) fileDisagrees(s *side, data, decoded []byte) bool {
-	p := payload{Payload: schema.Payload{Data: data}, debezium: e.serde.Debezium}
+	p := payload{Payload: schema.Payload{Data: data}, debezium: e.serde.Debezium, isGlue: e.serde.Glue != ""}
 	text, _ := e.r.decoders.decode(nil, e.fileOf(s), &p) // a record that can't be decoded is copied all the same
 	return textDisagrees(s, text, decoded)
 }

@@ -59,6 +59,7 @@ type Registry struct {
 
 	topic    topic
 	files    map[string]*answer
+	glueJSON *answer
 	asked    *asked
 	decoders *decoders
 	encoders compiler[schema.Encoder]
@@ -72,7 +73,7 @@ type Registry struct {
 func New(opts Options) *Registry {
 	r := &Registry{opts: opts, asked: newAsked(opts.Finders), decoders: newDecoders(), encoders: newCompiler(compileEncoder)}
 	r.missing, r.unfit = map[string]bool{}, map[string]bool{}
-	r.files = fileAnswers(opts.Files)
+	r.files, r.glueJSON = fileAnswers(opts.Files), glueJSON()
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.topic.init(opts.Topic, opts.Log)
 	return r

@@ -28,6 +28,8 @@ type savedAnswers struct {
 	Missing map[string]string `json:"missing,omitempty"`
 	// Others is a checksum of the contents that answer for all other IDs, if the answers are frozen.
 	Others string `json:"others,omitzero"`
+	// Subject is the result of latestID, if that was needed.
+	Subject *int32 `json:"subject,omitempty"`
 }
 
 // hasMissing reports whether some records look as if they had an ID. Another release may know better.
@@ -66,10 +68,11 @@ func (e *edition) hasOptionsOf(s *saved) bool { return s.Serde == e.serde && s.F
 func (all *answers) save() (s savedAnswers) {
 	all.mu.RLock()
 	defer all.mu.RUnlock()
+	s.Subject = all.subject.Load()
 	if len(all.byID) == 0 {
 		return s
 	}
-	s = savedAnswers{map[string]string{}, map[string]string{}, all.others()}
+	s.Found, s.Missing, s.Others = map[string]string{}, map[string]string{}, all.others()
 	for id, a := range all.byID {
 		if a.err == nil {
 			s.Found[id.String()] = a.sum
@@ -89,6 +92,9 @@ func (all *answers) others() string {
 }
 
 func (all *answers) confirm(s savedAnswers) bool {
+	if s.Subject != nil && *s.Subject != all.latestID() {
+		return false
+	}
 	for _, sums := range []map[string]string{s.Found, s.Missing} { // the missing ones may freeze the answers
 		for name, sum := range sums {
 			if id, ok := schema.ParseID(name); !ok || all.get(id).sum != sum {

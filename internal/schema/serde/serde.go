@@ -1,8 +1,9 @@
 // Package serde reads what serializers other than Confluent's write: numbers, the windows of Kafka Streams, Apicurio's IDs,
-// and plain Avro or Protobuf. Nothing in these bytes says what they are, so the user must say which topics have them.
+// AWS Glue's header, and plain Avro or Protobuf. Nothing in these bytes says what they are, so the user must say which topics have them.
 package serde
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -19,6 +20,8 @@ type Options struct {
 	// KeyFile and ValueFile are empty, or name the schema of data without a registry's header, as FILE or FILE:TYPE.
 	KeyFile   string `json:"keyFile,omitzero"`
 	ValueFile string `json:"valueFile,omitzero"`
+	// Glue is empty, or says that the data for these files has Glue's header. With GlueJSON, values need no file.
+	Glue Type `json:"glue,omitzero"`
 	// Debezium makes Debezium's dates, times and decimals look like those of Avro.
 	Debezium bool `json:"debezium,omitzero"`
 	// ConnectJSON shows the payload of keys and values that have Kafka Connect's schema around it.
@@ -44,6 +47,8 @@ var settings = []struct {
 	{"window-store-keys", func(o *Options) { o.Window = StoreWindow }},
 	{"apicurio", func(o *Options) { o.Apicurio = GlobalIDs }},
 	{"apicurio-content-ids", func(o *Options) { o.Apicurio = ContentIDs }},
+	{string(Glue), func(o *Options) { o.Glue = Glue }},
+	{string(GlueJSON), func(o *Options) { o.Glue = GlueJSON }},
 	{string(ConnectJSON), func(o *Options) { o.ConnectJSON = true }},
 }
 
@@ -123,6 +128,19 @@ func (all Rules) Files() (files []string) {
 		}
 	}
 	return files
+}
+
+// Check returns an error if the rules can't have an effect.
+func (all Rules) Check() error {
+	isGlue := func(r rule) bool {
+		var o Options
+		r.set(&o)
+		return o.Glue == Glue
+	}
+	if slices.ContainsFunc(all, isGlue) && len(all.Files()) == 0 {
+		return errors.New("glue needs the schema's file, as in orders=glue,order.avsc; for Glue's JSON format, give glue-json")
+	}
+	return nil
 }
 
 // HasFilesOnlyForOthers reports whether there are files, but only for topics that the caller doesn't read.

@@ -23,6 +23,9 @@ const (
 	JSON Type = format.JSONType
 	// ConnectJSON is an envelope of Kafka Connect's JsonConverter. It can only be read.
 	ConnectJSON Type = "connect-json"
+	// Glue is data after the header of AWS Glue's serializers, and GlueJSON such data that is JSON. They can only be read.
+	Glue     Type = "glue"
+	GlueJSON Type = "glue-json"
 )
 
 // Fits reports whether the type is a number with the size of data.

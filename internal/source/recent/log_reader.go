@@ -7,6 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 )
@@ -127,11 +128,13 @@ func (t *picked) add(records *batch.Records, only logstore.Selection) error {
 		if !t.keepsAll && (r.Key == nil || r.Value == nil || t.has(r.Key)) {
 			continue
 		}
+		var id schema.ID
+		if wire := schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)); wire != nil && t.keepsAll {
+			id = wire.Parse()
+		}
 		t.records = append(t.records, Record{
 			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasKeyHeader: hasKeyHeader(&r),
-			HasValueSchema: t.keepsAll && schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil,
-			MayHaveValueID: mayHaveValueID(&r),
-			IsBinary:       isBinary(r.Value),
+			ValueID: id, MayHaveValueID: mayHaveValueID(&r), IsBinary: isBinary(r.Value), IsLikeGlue: serde.IsLikeGlue(r.Value),
 		})
 		t.keyBytes += len(r.Key)
 		for len(t.records) > firstOffsets || t.keyBytes > mostKeyBytes && len(t.records) > 1 {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"klogfs/internal/schema"
 	"klogfs/internal/source"
 )
 
@@ -31,12 +32,12 @@ type Record struct {
 	IsTombstone bool
 	// HasKeyHeader is set if the schema ID of the key is in a header.
 	HasKeyHeader bool
-	// HasValueSchema is set if the value has a schema ID, and is among the last ones of its partition.
-	HasValueSchema bool
+	// ValueID is the schema ID of the value, if it has one and is among the last ones of its partition.
+	ValueID schema.ID
 	// MayHaveValueID is set if the value seems to have the ID of any registry, wherever the record is.
 	MayHaveValueID bool
-	// IsBinary is set if the value begins with other data than text.
-	IsBinary bool
+	// IsBinary is set if the value begins with other data than text, and IsLikeGlue if that may be AWS Glue's header.
+	IsBinary, IsLikeGlue bool
 }
 
 // A search says which records of a topic are read.

@@ -26,7 +26,7 @@ var SchemasWarning = diagnose.Warning{
 
 // HaveSchemas reports whether any of some values has a schema ID.
 func HaveSchemas(records []Record) bool {
-	return slices.ContainsFunc(records, func(r Record) bool { return r.HasValueSchema })
+	return slices.ContainsFunc(records, func(r Record) bool { return r.ValueID != schema.ID{} })
 }
 
 // AllowPlainJSON lets an encoder store JSON without a schema, if that fits in with the newest values of its topic.
@@ -43,6 +43,33 @@ func (r *Reader) AllowPlainJSON(ctx context.Context, encoder format.Encoder, top
 		}
 		return checkPlain(newest)
 	})
+}
+
+// GuardHeaders makes an encoder refuse values without a registry's header, if the topic's consumers need one.
+func (r *Reader) GuardHeaders(ctx context.Context, encoder format.Encoder, topic string) {
+	checker, ok := encoder.(interface {
+		CheckHeadersWith(func() (schema.NewestValues, error))
+	})
+	if !ok {
+		return
+	}
+	begun := time.Now()
+	checker.CheckHeadersWith(func() (schema.NewestValues, error) {
+		newest, err := r.find(ctx, topic, begun, search{reportsDenial: true})
+		return describeValues(newest), err
+	})
+}
+
+func describeValues(newest []Record) (v schema.NewestValues) {
+	const mostIDs = 16 // each may cost a request
+	values := slices.DeleteFunc(slices.Clone(newest), func(r Record) bool { return r.IsTombstone })
+	v.AreLikeGlue = len(values) > 0 && !slices.ContainsFunc(values, func(r Record) bool { return !r.IsLikeGlue })
+	for _, r := range slices.Backward(values) {
+		if r.ValueID != (schema.ID{}) && len(v.IDs) < mostIDs && !slices.Contains(v.IDs, r.ValueID) {
+			v.IDs = append(v.IDs, r.ValueID)
+		}
+	}
+	return v
 }
 
 // checkPlain takes a few binary values for bad records, such as the one that is being repaired.
