@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"klogfs/internal/base/usertext"
@@ -44,10 +45,12 @@ func (f *failures) add(other failures) {
 
 // reportFailures reports the failures so far, if there are at least factor times as many as in the last report.
 func (s *Search) reportFailures(factor int64) {
-	if where := s.opts.Filter.Where; where != nil && !s.hasWarned {
-		if err := where.Warning(); err != nil {
-			s.notify(err)
-			s.hasWarned = true
+	if where := s.opts.Filter.Where; where != nil {
+		for _, warning := range where.Warnings() {
+			if !slices.Contains(s.warned, warning) {
+				s.notify(warning)
+				s.warned = append(s.warned, warning)
+			}
 		}
 	}
 	f := s.failures

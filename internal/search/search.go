@@ -112,7 +112,7 @@ type Search struct {
 	// These count the records that Filter.Where and Latest had to leave out.
 	failures                  failures
 	reportedFailures, keyless int64
-	hasWarned                 bool
+	warned                    []error
 }
 
 // New returns a search that prints to out.

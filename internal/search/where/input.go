@@ -25,6 +25,8 @@ type facts struct {
 type input struct {
 	record *shape
 	format *format.Formatter
+	// condition gets the warnings about what it can't see.
+	condition *Condition
 	// made gets the made texts of the last record, and size is the bytes of its parts that were built.
 	made  *madeTexts
 	size  int
@@ -35,8 +37,8 @@ type input struct {
 	marks    schema.Marks
 }
 
-func newInput(record *shape, f *format.Formatter, made *madeTexts) input {
-	in := input{record: record.forInput(), format: f, made: made}
+func newInput(c *Condition, f *format.Formatter, made *madeTexts) input {
+	in := input{record: c.record.forInput(), format: f, condition: c, made: made}
 	if in.record.isWhole {
 		for _, name := range recordFields {
 			in.record.field(name).needWhole()
@@ -99,11 +101,16 @@ func (in *input) field(r *batch.Record, raw []byte, s *shape) (_ any, err error)
 	} else {
 		in.document.Value = raw
 		in.text = format.Formatter{Format: format.Decoded}.AppendRecord(in.text, nil, &in.document)
+		in.warnOfBinary(r, raw, s)
 	}
 	in.size += len(in.text)
 	in.facts.hasEnvelope = in.facts.hasEnvelope || bytes.HasPrefix(in.text, []byte(`{"schema":{"type":`))
 	p := parser{text: in.text, marks: in.marks, made: in.made}
-	return p.value(s), nil
+	v := p.value(s)
+	if p.packed > 0 {
+		in.warnOfPacked(r, parser{text: in.text, at: p.packed - 1})
+	}
+	return v, nil
 }
 
 // decode appends the JSON of a key or value to the text, unless it has no schema.

@@ -18,6 +18,8 @@ type parser struct {
 	// marks has the positions of the made texts that are still ahead, and made gets those that are read.
 	marks schema.Marks
 	made  *madeTexts
+	// packed is the position of the last google.protobuf.Any whose content an expression needs but can't see, plus 1.
+	packed int
 }
 
 // next moves to the next token that isn't a separator, and returns its first byte.
@@ -33,6 +35,9 @@ func (p *parser) next() byte {
 func (p *parser) value(s *shape) any {
 	switch p.next() {
 	case '{':
+		if p.isAtMark() && s.seesMoreThan("@type") {
+			p.packed = p.at + 1
+		}
 		if s != nil && !s.isWhole {
 			return p.someFields(s)
 		}

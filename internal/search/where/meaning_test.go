@@ -2,6 +2,7 @@ package where
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -51,7 +52,7 @@ func outcome(t *testing.T, text string) string {
 	}
 	m := c.Matcher(&format.Formatter{Schemas: tildeSchemas{}})
 	matches, err := m.Match(t.Context(), &batch.Record{Key: []byte(`~"7.0"`), Value: []byte(order), Timestamp: 1797516000123})
-	return fmt.Sprint(matches, " ", err, " ", c.Warning())
+	return fmt.Sprint(matches, " ", err, " ", errors.Join(c.Warnings()...))
 }
 
 // checkOutcome checks a condition about the value, both as it is and where only gojq can run it.
@@ -171,7 +172,7 @@ func TestAdvice(t *testing.T) {
 	} {
 		m := matcher(t, text)
 		_, err := m.Match(t.Context(), &batch.Record{Value: []byte(envelope), Timestamp: 1797516000123})
-		if got := fmt.Sprint(m.evaluator.condition.Warning()); err != nil || !strings.Contains(got, want) {
+		if got := fmt.Sprint(errors.Join(m.evaluator.condition.Warnings()...)); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s: got %v and %s, want %q", text, err, got, want)
 		}
 	}

@@ -1,6 +1,7 @@
 package where
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -38,6 +39,11 @@ func (s *shape) needWhole() {
 	}
 }
 
+// seesMoreThan reports whether an expression can see other parts of a value than one field.
+func (s *shape) seesMoreThan(field string) bool {
+	return s == nil || s.isWhole || slices.ContainsFunc(s.fields, func(f *shape) bool { return f.name != field })
+}
+
 // need notes that the outputs of some queries must be complete. The queries may be nil.
 func (s *shape) need(queries ...*gojq.Query) {
 	for _, q := range queries {
@@ -60,6 +66,8 @@ func (s *shape) follow(q *gojq.Query) *shape {
 	case q.Op == gojq.OpPipe && len(q.Patterns) == 1 && q.Patterns[0].Name != "": // LEFT as $name | RIGHT
 		s.need(q.Left)
 		return s.follow(q.Right)
+	case (q.Op == gojq.OpEq || q.Op == gojq.OpNe) && isNull(q.Right):
+		s.follow(q.Left)
 	case q.Op >= gojq.OpComma && q.Op <= gojq.OpAlt: // arithmetic, comparisons and logic
 		s.need(q.Left, q.Right)
 	default:
@@ -133,6 +141,11 @@ func (s *shape) followCall(f *gojq.Func) *shape {
 		s.needWhole()
 	}
 	return nil
+}
+
+func isNull(q *gojq.Query) bool {
+	t := plainTerm(q)
+	return t != nil && t.Type == gojq.TermTypeNull
 }
 
 func isCall(f *gojq.Func, name string, arguments int) bool {

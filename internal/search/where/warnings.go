@@ -21,12 +21,14 @@ const (
 	missingZone     doubt = "times with and without a zone (%s and %s), and has taken the missing zone for UTC: write both in the same form"
 )
 
-// Warning returns a likely mistake that the records so far have shown, or nil.
-func (c *Condition) Warning() error {
-	if warning := c.warning.Load(); warning != nil {
-		return *warning
+// Warnings returns the likely mistakes that the records so far have shown, at most one of each kind.
+func (c *Condition) Warnings() (all []error) {
+	for _, warning := range []*error{c.binary.Load(), c.packed.Load(), c.warning.Load()} {
+		if warning != nil {
+			all = append(all, *warning)
+		}
 	}
-	return nil
+	return all
 }
 
 // warn notes a doubtful comparison, if it is the first.

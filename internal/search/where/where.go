@@ -11,6 +11,7 @@
 //	patterns.go    limits the regular expressions that gojq keeps
 //	made.go        knows the made texts; number.go, time.go and duration.go read them
 //	compare.go     compares values, also for arrays.go; warnings.go and advice.go have the doubtful cases
+//	blind.go       warns of data that an expression can't look into
 //	arithmetic.go  calculates, and round.go rounds; operators.go leaves the ordinary cases to gojq
 //	budget.go      stops an expression that doesn't end; usage.go measures it, and endless.go stops the others
 //	sizes.go       stops it before it makes a huge value in one step
@@ -35,9 +36,9 @@ type Condition struct {
 	expressions []expression
 	// record has what any of them can see.
 	record shape
-	// warning is about the first doubtful comparison.
-	warning atomic.Pointer[error]
-	budgets sharedBudget
+	// These are the first warnings: of a doubtful comparison, of binary data, and of a packed message.
+	warning, binary, packed atomic.Pointer[error]
+	budgets                 sharedBudget
 	// idle has the evaluators of released matchers, because each compiles its own code.
 	idle sync.Pool
 }
@@ -84,7 +85,7 @@ func (c *Condition) Matcher(f *format.Formatter) *Matcher {
 	if !ok {
 		e = newEvaluator(c)
 	}
-	return &Matcher{e, newInput(&c.record, f, &e.made)}
+	return &Matcher{e, newInput(c, f, &e.made)}
 }
 
 // Release makes the next matcher of the condition start faster. The caller must not use m afterwards.
