@@ -1,9 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/usertext"
 )
 
 // A toolTable is a table in the layout of Kafka's scripts.
@@ -80,4 +85,29 @@ func valueCell[T any](value *T) string {
 		return noValue
 	}
 	return fmt.Sprint(*value)
+}
+
+// orUnknown returns the cell for a figure that exists, but may not have been read.
+func orUnknown(cell string, isUnknown bool) string {
+	if isUnknown {
+		return "unknown"
+	}
+	return cell
+}
+
+// unknowns counts the partitions for which a figure can't be read, and keeps the first cause.
+type unknowns struct {
+	count int
+	first error
+}
+
+func (u *unknowns) add(cause error) {
+	u.count++
+	u.first = cmp.Or(u.first, cause)
+}
+
+func (u *unknowns) warn(c *cli.Context, figure string) {
+	if u.count > 0 {
+		warn(c, "%s is unknown for %s: %v", figure, usertext.Count(u.count, "partition", "partitions"), u.first)
+	}
 }

@@ -19,7 +19,7 @@ func groupsCommand() *cli.Command {
 		Name:      "groups",
 		Usage:     "list, describe, reset and delete consumer groups",
 		ArgsUsage: "[SOURCE] [GROUP]",
-		Description: `  klogfs groups describe kafka://broker:9092 billing
+		Description: `  klogfs groups describe kafka://broker:9092 billing --long
   klogfs groups list kafka://broker:9092 --state
   klogfs groups data --reset-offsets --group billing --topic orders --since 1h --execute
 
@@ -56,6 +56,7 @@ func groupsFlags() []cli.Flag {
 			boolFlag("members", "describe the members"),
 			&cli.GenericFlag{Name: "state", Value: states, Usage: "print states; optional `NAMES` such as Stable filter --list"},
 			&cli.GenericFlag{Name: "type", Value: types, Usage: "list types; optional `NAMES` such as Classic filter --list"},
+			boolFlag("long", "also describe the age of each partition's oldest unread record"),
 			boolFlag("verbose", "also describe epochs and assignments"),
 			jsonFlag("row"),
 		),
@@ -72,7 +73,7 @@ type groupAction struct {
 
 var groupActions = []groupAction{
 	{"list", groupsList, []string{"all-groups", "state", "type", "json"}},
-	{"describe", groupsDescribe, []string{"group", "all-groups", "topic", "all-topics", "offsets", "members", "state", "verbose", "json"}},
+	{"describe", groupsDescribe, []string{"group", "all-groups", "topic", "all-topics", "offsets", "members", "state", "long", "verbose", "json"}},
 	{"reset-offsets", groupsReset, slices.Concat(resetRules, []string{
 		"group", "all-groups", "topic", "all-topics", "dry-run", "execute", "export", "json",
 	})},

@@ -16,7 +16,8 @@ import (
 )
 
 func groupsDescribe(c *cli.Context, s source.Source) error {
-	describe, err := chooseDescription(c, s)
+	offsets := &offsetsDescriber{c: c, s: s}
+	describe, err := chooseDescription(c, s, offsets)
 	if err != nil {
 		return err
 	}
@@ -40,6 +41,9 @@ func groupsDescribe(c *cli.Context, s source.Source) error {
 		note(c, "%v", err)
 		failures++
 	}
+	if err := printWithAges(c, s, offsets.held); err != nil {
+		return err
+	}
 	switch {
 	case unlisted != nil:
 	case failures > 0:
@@ -53,7 +57,7 @@ func groupsDescribe(c *cli.Context, s source.Source) error {
 }
 
 // chooseDescription returns the function that describes a group as the flags ask. That function returns the number of rows.
-func chooseDescription(c *cli.Context, s source.Source) (func(group string) (int, error), error) {
+func chooseDescription(c *cli.Context, s source.Source, offsets *offsetsDescriber) (func(group string) (int, error), error) {
 	kinds := slices.DeleteFunc([]string{"offsets", "members", "state"}, func(flag string) bool { return !isGiven(c, flag) })
 	switch {
 	case len(kinds) > 1:
@@ -62,10 +66,12 @@ func chooseDescription(c *cli.Context, s source.Source) (func(group string) (int
 		return nil, usage("--state takes a value only with --list")
 	case len(kinds) == 0 || kinds[0] == "offsets":
 		only, err := partitionFilter(c)
-		d := &offsetsDescriber{c: c, s: s, only: only}
-		return d.describe, err
+		offsets.only = only
+		return offsets.describe, err
 	case c.IsSet("topic"):
 		return nil, usage("--topic can't be combined with --%s", kinds[0])
+	case c.Bool("long"):
+		return nil, usage("--long can't be combined with --%s", kinds[0])
 	}
 	live, err := liveCluster(s, "--"+kinds[0])
 	return func(name string) (int, error) {
@@ -110,6 +116,20 @@ type groupOffset struct {
 	ConsumerID    *string `json:"consumerId"`
 	Host          *string `json:"host"`
 	ClientID      *string `json:"clientId"`
+	// groupAge is nil without --long.
+	*groupAge
+}
+
+func (row *groupOffset) partition() logstore.TopicPartition {
+	return logstore.TopicPartition{Topic: row.Topic, Partition: row.Partition}
+}
+
+// setEnd sets the log end offset, which may be nil, and the lag.
+func (row *groupOffset) setEnd(end *int64) {
+	row.LogEndOffset = end
+	if row.CurrentOffset != nil && end != nil {
+		row.Lag = new(*end - *row.CurrentOffset)
+	}
 }
 
 type offsetsDescriber struct {
@@ -118,6 +138,8 @@ type offsetsDescriber struct {
 	only func(logstore.TopicPartition) bool
 	// lacksMembers is set once the user was told that a mount doesn't show members.
 	lacksMembers bool
+	// held has the rows of each group with --long. They lack the ends and the ages, for which all groups share their requests.
+	held [][]groupOffset
 }
 
 func (d *offsetsDescriber) describe(name string) (int, error) {
@@ -138,9 +160,20 @@ func (d *offsetsDescriber) describe(name string) (int, error) {
 	case err != nil && !errors.Is(err, logstore.ErrUnknownGroup):
 		return 0, err
 	}
-	rows, err := d.rows(name, committed, members)
-	if err != nil || len(rows) == 0 {
-		return 0, err
+	rows := d.rows(name, committed, members)
+	if len(rows) == 0 {
+		return 0, nil
+	}
+	if d.c.Bool("long") {
+		d.held = append(d.held, rows)
+		return len(rows), nil
+	}
+	for i, row := range rows {
+		end, err := d.logEnd(row.partition())
+		if err != nil {
+			return 0, err
+		}
+		rows[i].setEnd(end)
 	}
 	return len(rows), printOffsets(d.c, rows)
 }
@@ -165,7 +198,7 @@ func (d *offsetsDescriber) describeIdle(name string) error {
 
 func (d *offsetsDescriber) rows(
 	name string, committed map[logstore.TopicPartition]groups.Committed, members map[logstore.TopicPartition]source.Member,
-) (rows []groupOffset, _ error) {
+) (rows []groupOffset) {
 	all := map[logstore.TopicPartition]bool{}
 	for _, tp := range slices.Concat(source.SortedPartitions(committed), source.SortedPartitions(members)) {
 		if d.only(tp) {
@@ -174,17 +207,10 @@ func (d *offsetsDescriber) rows(
 	}
 	_, isMount := d.s.(*mounted.Mount) // it tells only offsets
 	for _, tp := range source.SortedPartitions(all) {
-		end, err := d.logEnd(tp)
-		if err != nil {
-			return nil, err
-		}
-		row := groupOffset{Group: name, Topic: tp.Topic, Partition: tp.Partition, LogEndOffset: end}
+		row := groupOffset{Group: name, Topic: tp.Topic, Partition: tp.Partition}
 		commit, hasCommit := committed[tp]
 		if hasCommit {
 			row.CurrentOffset = &commit.Offset
-		}
-		if hasCommit && end != nil {
-			row.Lag = new(*end - commit.Offset)
 		}
 		if hasCommit && commit.LeaderEpoch >= 0 && !isMount {
 			row.LeaderEpoch = &commit.LeaderEpoch
@@ -196,7 +222,7 @@ func (d *offsetsDescriber) rows(
 		}
 		rows = append(rows, row)
 	}
-	return rows, nil
+	return rows
 }
 
 // logEnd returns the log end offset of a partition, or nil if the partition doesn't exist.
@@ -225,13 +251,14 @@ func printOffsets(c *cli.Context, rows []groupOffset) error {
 		{"CURRENT-OFFSET", 15, false},
 		{"LOG-END-OFFSET", 15, false},
 		{"LAG", 15, false},
+		{"AGE", 15, !c.Bool("long")},
 		{"CONSUMER-ID", 15, false},
 		{"HOST", 15, false},
 		{"CLIENT-ID", 0, false},
 	}}
 	for _, r := range rows {
 		table.add(r.Group, r.Topic, fmt.Sprint(r.Partition), valueCell(r.LeaderEpoch), valueCell(r.CurrentOffset),
-			valueCell(r.LogEndOffset), valueCell(r.Lag), valueCell(r.ConsumerID), valueCell(r.Host), valueCell(r.ClientID))
+			valueCell(r.LogEndOffset), valueCell(r.Lag), r.ageCell(), valueCell(r.ConsumerID), valueCell(r.Host), valueCell(r.ClientID))
 	}
 	return table.printAfterBlank(c.App.Writer)
 }

@@ -18,15 +18,17 @@ import (
 )
 
 func topicListCommand() *cli.Command {
+	own := append(topicReadFlags("list"), boolFlag("long", "also print partitions, records, bytes and the newest time"))
 	return &cli.Command{
 		Name: "list", Usage: "print the names of topics", ArgsUsage: "[SOURCE] [GLOB]...", OnUsageError: usageError,
 		Description: `  klogfs topic list kafka://broker:9092 --exclude-internal
-  klogfs topic list /var/lib/kafka/data --topic 'order*'
+  klogfs topic list /var/lib/kafka/data --topic 'order*' --long
   klogfs topic list s3://backups/prod --json
 
-Prints the names of all topics, or of those that --topic selects, in alphabetical order.
+Prints the names of all topics, or of those that --topic selects, in alphabetical order. With --long, the number of records is the
+difference of offsets, so it includes transactions' markers and the records that compaction has removed. Bytes are those of one replica.
 SOURCE is kafka://HOST:PORT, a mount point, log directories or a bucket.`,
-		Flags: slices.Concat(group("Topics", topicReadFlags("list")...), sourceFlags(), bucketFlags()),
+		Flags: slices.Concat(group("Topics", own...), sourceFlags(), bucketFlags()),
 		Action: func(c *cli.Context) error {
 			return withTopics(c, func(s source.Source) error { return topicList(c, s) })
 		},
@@ -99,6 +101,9 @@ type listedTopic struct {
 }
 
 func topicList(c *cli.Context, s source.Source) error {
+	if c.Bool("long") {
+		return topicListLong(c, s)
+	}
 	names, failed := topicsToShow(c, s)
 	for _, name := range names {
 		var err error

@@ -14,6 +14,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )
@@ -52,6 +53,9 @@ type Reader interface {
 	// them together, and keep them until the context ends. ReadAhead doesn't wait, and holds only up to the next Read.
 	ReadAhead(ctx context.Context, size int)
 }
+
+// OneBatch is a size for Reader.Read, if the first batch is enough and many logs are read at the same time.
+const OneBatch = cluster.OneBatch
 
 // A Part is a piece of a log. It may also have records that weren't selected.
 type Part struct {

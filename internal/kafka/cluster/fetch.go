@@ -44,6 +44,10 @@ func (f *Fetched) hasBatch() bool {
 // Fetches of up to sharedFetchBytes share a request, which asks for at most sharedFetchesBytes.
 const sharedFetchBytes, sharedFetchesBytes = 1 << 20, 4 << 20
 
+// OneBatch is a size for Fetch that saves bytes and requests, not time. A broker tells a batch's size only by sending it, so the
+// fetch begins with firstGuess, and doubles that until the batch fits into a shared request.
+const OneBatch, firstGuess = -1, 4 << 10
+
 // wanted is a fetch in a queue.
 type wanted struct {
 	replica  *Replica
@@ -51,12 +55,17 @@ type wanted struct {
 	maxBytes int
 	wait     time.Duration
 	alone    bool
+	// isThrifty is set for OneBatch.
+	isThrifty bool
 }
 
 // Fetch returns about maxBytes of a log from an offset on, but at least one batch. The broker may take as long as given to find
 // it, and holds up other fetches meanwhile: to wait for new records, use Poll.
 func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes int, wait time.Duration) (Fetched, error) {
 	w := wanted{replica: &r, offset: offset, maxBytes: maxBytes, wait: wait, alone: maxBytes > sharedFetchBytes}
+	if maxBytes == OneBatch {
+		w.maxBytes, w.isThrifty = firstGuess, true
+	}
 	since := time.Now()
 	var throttled time.Duration
 	for wasCutOff := false; ; {
@@ -75,7 +84,10 @@ func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes in
 			throttled += f.throttle
 		case err == nil && wasShared && offset < f.End && !f.hasBatch():
 			f.Recycle()
-			w.alone = true
+			w.alone = !w.isThrifty || w.maxBytes >= sharedFetchBytes
+			if !w.alone {
+				w.maxBytes *= 2
+			}
 		default:
 			return f, err
 		}
@@ -99,7 +111,7 @@ func (c *Client) fetchOnce(ctx context.Context, w wanted, since time.Time) (_ Fe
 	})
 	p := newPart(ctx, w)
 	p.since = since
-	p.isUrgent = w.alone
+	p.isUrgent, p.isPatient = w.alone, w.isThrifty
 	q.add(p)
 	resp, err := q.wait(ctx, p)
 	if err != nil {

@@ -67,6 +67,8 @@ type part[T any] struct {
 	since time.Time
 	// isUrgent is set if waiting for more parts wouldn't save a request.
 	isUrgent bool
+	// isPatient is set if it waits a moment for more parts even on a fast or idle connection.
+	isPatient bool
 	// after, unless it is nil, is a part that must be sent before this one.
 	after *part[T]
 
@@ -145,9 +147,14 @@ func (q *queue[T]) advance(mayLinger bool) {
 		return // under a quota, small fetches would keep a large one from ever getting its turn
 	}
 	isUrgent := q.waiting[0].isUrgent || q.waiting[len(q.waiting)-1].isUrgent
-	linger := min(q.broker.RoundTrip()/16, 2*time.Millisecond)
+	const longestLinger = 2 * time.Millisecond
+	linger := min(q.broker.RoundTrip()/16, longestLinger)
+	isPatient := mayLinger && q.waiting[0].isPatient && q.waiting[len(q.waiting)-1].isPatient
+	if isPatient {
+		linger = longestLinger
+	}
 	switch {
-	case len(q.sent) == 0, isUrgent:
+	case len(q.sent) == 0 && !isPatient, isUrgent:
 		q.start()
 	case q.smallInFlight() >= mostSmall:
 	case !mayLinger, linger < 500*time.Microsecond: // no timer is that exact

@@ -205,7 +205,7 @@ func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error)
 
 // Read implements source.Reader. It only looks at the indexes, so all cores can read one log.
 func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
-	span, err := l.log.SpanFrom(only.From, only.Since, int64(size))
+	span, err := l.log.SpanFrom(only.From, only.Since, int64(max(size, 1)))
 	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
 		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.ExcludesBatch)
 	}

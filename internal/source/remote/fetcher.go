@@ -55,6 +55,9 @@ func (f *fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.F
 }
 
 func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c extent, err error) {
+	if maxBytes == source.OneBatch {
+		return f.p.readMaybeCaching(ctx, offset, maxBytes, true)
+	}
 	if !f.mu.TryLock() {
 		return f.p.read(ctx, offset, maxBytes)
 	}

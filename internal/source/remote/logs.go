@@ -41,6 +41,35 @@ func (s *Store) describeLogs(ctx context.Context, parts []*Partition) []Log {
 	})
 }
 
+// LeaderSizes returns the bytes of each partition of some topics on its leader's disk, with one request for each leader. With an
+// error, it returns those that it knows.
+func (s *Store) LeaderSizes(ctx context.Context, has func(topic string) bool) (map[logstore.TopicPartition]int64, error) {
+	var parts []*Partition
+	for _, t := range s.topics(ctx) {
+		if has(t.name) {
+			parts = append(parts, t.partitions()...)
+		}
+	}
+	logs := askLeaders(ctx, parts, false, func(ctx context.Context, l *leaderLogs) {
+		sizes, err := s.client.LogSizes(ctx, l.broker)
+		for i, p := range l.parts {
+			if size, ok := sizes[p.tp]; ok {
+				l.logs[i].Bytes = size
+			}
+			l.logs[i].Err = err
+		}
+	})
+	sizes := map[logstore.TopicPartition]int64{}
+	var first error
+	for i, log := range logs {
+		first = cmp.Or(first, log.Err)
+		if log.Bytes >= 0 {
+			sizes[parts[i].tp] = log.Bytes
+		}
+	}
+	return sizes, first
+}
+
 // leaderLogs has the partitions that a broker leads, and a Log to fill in for each.
 type leaderLogs struct {
 	broker   cluster.Broker

@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/source"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/source/glance"
+	"klogfs/internal/source/remote"
+	"klogfs/logstore"
+)
+
+// measuredTopic is a line of topic list --long --json. What doesn't exist or is unknown is null.
+type measuredTopic struct {
+	listedTopic
+	PartitionCount  int    `json:"partitionCount"`
+	Records         *int64 `json:"records"`
+	Bytes           *int64 `json:"bytes"`
+	NewestTimestamp *int64 `json:"newestTimestamp"`
+	// These are set if the figure of a partition is unknown.
+	lacksRecords, lacksBytes, lacksNewest bool
+}
+
+func topicListLong(c *cli.Context, s source.Source) error {
+	names, err := topicsToShow(c, s)
+	if err != nil {
+		return err
+	}
+	logs, err := glance.Logs(c.Context, s, names)
+	if err != nil {
+		return err
+	}
+	sizes, unsized := partitionSizes(c, s, func(topic string) bool {
+		_, isListed := slices.BinarySearch(names, topic)
+		return isListed
+	})
+	times, causes := make([]int64, len(logs)), make([]error, len(logs))
+	glance.Each(s, len(logs), func(i int) { times[i], causes[i] = glance.Last(c.Context, logs[i]) })
+	if c.Err() != nil {
+		return c.Err()
+	}
+	topics := make([]*measuredTopic, len(names))
+	for i, name := range names {
+		topics[i] = &measuredTopic{listedTopic: listedTopic{name, coordinator.IsStateTopic(name)}}
+	}
+	var badSizes, badTimes unknowns
+	for i, log := range logs {
+		at, _ := slices.BinarySearch(names, log.Topic)
+		t := topics[at]
+		t.PartitionCount++
+		t.addRecords(c, log)
+		t.addNewest(times[i], causes[i], &badTimes)
+		size, isKnown := sizes[log.TopicPartition]
+		if !isKnown || log.Err != nil {
+			t.lacksBytes = true
+			badSizes.add(cmp.Or(unsized, log.Err, fmt.Errorf("%s doesn't tell that of %s", s.Info().Name, log.TopicPartition)))
+		}
+		t.Bytes = sum(t.Bytes, size, t.lacksBytes)
+	}
+	badSizes.warn(c, "the size")
+	badTimes.warn(c, "the newest record")
+	return printMeasured(c, slices.DeleteFunc(topics, func(t *measuredTopic) bool { return t.PartitionCount == 0 })) // deleted meanwhile
+}
+
+// sum adds a partition's figure to that of a topic. A part of the sum would mislead.
+func sum(total *int64, more int64, isIncomplete bool) *int64 {
+	switch {
+	case isIncomplete:
+		return nil
+	case total == nil:
+		return &more
+	}
+	return new(*total + more)
+}
+
+// addRecords needs no warning of its own: without the offsets, the newest record is unknown too.
+func (t *measuredTopic) addRecords(c *cli.Context, log source.State) {
+	start, err := int64(0), log.Err
+	if err == nil {
+		start, err = log.LogStartOffset(c.Context)
+	}
+	t.lacksRecords = t.lacksRecords || err != nil
+	t.Records = sum(t.Records, max(log.End-start, 0), t.lacksRecords)
+}
+
+func (t *measuredTopic) addNewest(ms int64, cause error, bad *unknowns) {
+	switch {
+	case errors.Is(cause, logstore.ErrNoRecord):
+	case cause != nil:
+		bad.add(cause)
+		t.lacksNewest, t.NewestTimestamp = true, nil
+	case !t.lacksNewest && (t.NewestTimestamp == nil || ms > *t.NewestTimestamp):
+		t.NewestTimestamp = &ms
+	}
+}
+
+// partitionSizes returns the bytes of one replica of each partition of some topics. With an error, it returns those that it knows.
+func partitionSizes(c *cli.Context, s source.Source, has func(topic string) bool) (map[logstore.TopicPartition]int64, error) {
+	if live, isCluster := s.(*remote.Store); isCluster {
+		return live.LeaderSizes(c.Context, has)
+	}
+	sizes := map[logstore.TopicPartition]int64{}
+	if len(s.Info().LogDirs) > 0 {
+		logs, err := s.(source.Keeper).LogSizes(has)
+		for _, log := range logs {
+			sizes[logstore.TopicPartition{Topic: log.Topic, Partition: log.Partition}] = log.Bytes
+		}
+		return sizes, err
+	}
+	sample, err := s.Sample(c.Context) // the mount of a cluster
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range sample.Partitions {
+		if p.Bytes != activity.Unknown {
+			sizes[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}] = p.Bytes
+		}
+	}
+	return sizes, nil
+}
+
+func printMeasured(c *cli.Context, topics []*measuredTopic) error {
+	if c.Bool("json") {
+		return printJSONRows(c, topics)
+	}
+	table := toolTable{columns: []toolColumn{{title: "TOPIC"}, {title: "PARTITIONS"}, {title: "RECORDS"}, {title: "BYTES"}, {title: "NEWEST"}}}
+	for _, t := range topics {
+		newest := noValue
+		if t.NewestTimestamp != nil {
+			newest = time.UnixMilli(*t.NewestTimestamp).UTC().Format(time.RFC3339)
+		}
+		table.add(t.Topic, fmt.Sprint(t.PartitionCount), orUnknown(valueCell(t.Records), t.lacksRecords),
+			orUnknown(valueCell(t.Bytes), t.lacksBytes), orUnknown(newest, t.lacksNewest))
+	}
+	return table.print(c.App.Writer)
+}

@@ -1,0 +1,146 @@
+// Package glance finds the time of one record in each of many logs: the newest one, or the first one from an offset on. It reads
+// about one batch of each log, and a cluster gets their fetches in shared requests.
+package glance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/batch"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+// A search gives up after mostReads reads, or mostBytes bytes. Only markers and aborted records make it read on.
+const mostReads, mostBytes = 256, 32 << 20
+
+// Logs returns the logs of some topics, which must be sorted.
+func Logs(ctx context.Context, s source.Source, topics []string) ([]source.State, error) {
+	// A watcher looks up each name by itself, and waits for a leader only briefly: the other partitions are still worth showing.
+	const mostNames, patience = 100, 2 * time.Second
+	watched := source.Topics(topics)
+	if len(topics) > mostNames {
+		watched = source.Topics{"*", "_*"}
+	}
+	logs, err := source.AwaitLogs(ctx, s.Watch(watched), min(s.Info().Timeout, patience))
+	isOther := func(log source.State) bool {
+		_, isWanted := slices.BinarySearch(topics, log.Topic)
+		return !isWanted
+	}
+	return slices.DeleteFunc(logs, isOther), err
+}
+
+// Each calls a function for each index below n, for as many at a time as suit the source.
+func Each(s source.Source, n int, look func(i int)) {
+	const mostAtOnce = 256 // each may wait for a batch of 1 MB, and has a time limit
+	info := s.Info()
+	var g errgroup.Group
+	g.SetLimit(max(info.Readers, min(info.SmallReads, mostAtOnce)))
+	for i := range n {
+		g.Go(func() error {
+			look(i)
+			return nil
+		})
+	}
+	_ = g.Wait() // none fails
+}
+
+// First returns the timestamp of the first record from an offset on, or ErrNoRecord.
+func First(ctx context.Context, log source.State, from int64) (timestamp int64, _ error) {
+	s, err := begin(ctx, log)
+	if err == nil {
+		err = s.scan(ctx, max(from, s.start), log.End, true)
+	}
+	return s.result(err)
+}
+
+// Last returns the timestamp of the record with the highest offset, or ErrNoRecord.
+func Last(ctx context.Context, log source.State) (timestamp int64, _ error) {
+	s, err := begin(ctx, log)
+	for to, span := log.End, int64(1); err == nil && !s.isFound && to > s.start; span *= 2 { // offsets may have no record
+		from := max(to-span, s.start)
+		err = s.scan(ctx, from, to, false)
+		to = from
+	}
+	return s.result(err)
+}
+
+type search struct {
+	log          source.State
+	start        int64
+	reads, bytes int64
+
+	isFound           bool
+	offset, timestamp int64
+}
+
+func begin(ctx context.Context, log source.State) (s *search, err error) {
+	s = &search{log: log}
+	if log.Err != nil {
+		return s, log.Err
+	}
+	s.start, err = log.LogStartOffset(ctx)
+	return s, err
+}
+
+func (s *search) result(err error) (timestamp int64, _ error) {
+	switch {
+	case err != nil:
+		return 0, err
+	case !s.isFound:
+		return 0, logstore.ErrNoRecord
+	case s.timestamp < 0:
+		return 0, fmt.Errorf("%s: the record at offset %d has no timestamp", s.log.TopicPartition, s.offset)
+	}
+	return s.timestamp, nil
+}
+
+var errTooFar = errors.New("too many markers or aborted records come before the next record")
+
+// scan notes the first record between two offsets, or else the last one.
+func (s *search) scan(ctx context.Context, from, to int64, wantsFirst bool) error {
+	only := logstore.Everything()
+	only.From, only.To = from, to
+	for only.From < to && (!wantsFirst || !s.isFound) {
+		if s.reads == mostReads || s.bytes > mostBytes {
+			return fmt.Errorf("%s: %w", s.log.TopicPartition, errTooFar)
+		}
+		part, err := s.log.Read(ctx, only, source.OneBatch)
+		if err != nil || part.Next <= only.From {
+			return err
+		}
+		if err := s.scanPart(ctx, part, only, wantsFirst); err != nil {
+			return err
+		}
+		s.reads++
+		s.bytes += part.Bytes
+		only.From = part.Next
+	}
+	return nil
+}
+
+func (s *search) scanPart(ctx context.Context, part source.Part, only logstore.Selection, wantsFirst bool) error {
+	d := batch.NewDecodingFor(ctx)
+	defer d.Release()
+	for records, err := range part.Batches(d) {
+		if err != nil {
+			return err
+		}
+		var r batch.Record
+		for more := records.Find(only.From, &r); more && r.Offset < only.To; more = records.Next(&r) {
+			s.isFound, s.offset, s.timestamp = true, r.Offset, r.Timestamp
+			if wantsFirst {
+				return nil
+			}
+		}
+		if err := records.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
