@@ -130,7 +130,13 @@ func printMeasured(c *cli.Context, topics []*measuredTopic) error {
 	if c.Bool("json") {
 		return printJSONRows(c, topics)
 	}
-	table := toolTable{columns: []toolColumn{{title: "TOPIC"}, {title: "PARTITIONS"}, {title: "RECORDS"}, {title: "BYTES"}, {title: "NEWEST"}}}
+	table := toolTable{columns: []toolColumn{
+		{"TOPIC", 15, false},
+		{"PARTITIONS", 10, false},
+		{"RECORDS", 15, false},
+		{"BYTES", 15, false},
+		{"NEWEST", 0, false},
+	}}
 	for _, t := range topics {
 		newest := noValue
 		if t.NewestTimestamp != nil {

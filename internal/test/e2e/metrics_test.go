@@ -163,5 +163,5 @@ func TestMonitoringPage(t *testing.T) {
 	t.Cleanup(func() { detachAll(t, dir) })
 	shell := console.NewShell(t, dir, append(os.Environ(), "no_proxy=*"),
 		"localhost:9308", kafkatest.ReserveAddr(t), "kafka://broker:9092", "log")
-	shell.MustRun(t, console.Load(t, "docs/monitoring.md", "klogfs top", "See a group's lag", "Metrics")...)
+	shell.MustRun(t, console.Load(t, "docs/monitoring.md", "klogfs top", "See a group's lag", "Find big and dead topics", "Metrics")...)
 }

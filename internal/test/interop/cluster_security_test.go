@@ -97,6 +97,12 @@ func (s *secureBroker) mountsWithoutRights(t *testing.T) {
 	writer := s.newMount(t, "SASL_PLAINTEXT", securePlain("only-writes"))
 	writer.checkRefused(writer.tryRead(partition+"/values"), syscall.EACCES, topic, "Read")
 	writer.checkRefused(writer.tryRead(partition+"/offset/0"), syscall.EACCES, topic, "Read")
+	for _, from := range [][]string{{writer.path()}, {"kafka://" + s.addrs["SASL_PLAINTEXT"], "--command-config", s.configFile(t, securePlain("only-writes"))}} {
+		out, _ := runProgram(t, 0, klogfsBinary(t), append([]string{"topic", "list", "--long", "--json", "--topic", topic}, from...)...)
+		if !strings.Contains(out, `"records":10,"bytes":null,"newestTimestamp":null`) {
+			t.Errorf("topic list --long of %s prints %s", from[0], out)
+		}
+	}
 	writer.mustEcho(partition+"/write", "first")
 
 	s.grant(t, secureACL("only-reads", kadm.OpWrite, topic), secureACL("only-writes", kadm.OpRead, topic))

@@ -64,6 +64,7 @@ func TestMountOfCluster(t *testing.T) {
 		{"AnnouncedSizes", testClusterAnnouncedSizes},
 		{"Page", testClusterPage},
 		{"Wide", testClusterWide},
+		{"Long", testClusterLong},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			nodes.In(t).Start() // a subtest may leave a node killed

@@ -42,6 +42,7 @@ func TestSerializers(t *testing.T) {
 	shell(t).run(`klogfs topic create $KAFKA --topic _schemas`)
 	t.Run("Avro", func(t *testing.T) { testAvroLibrary(t, kafka, shell(t)) })
 	t.Run("Avro's verdicts", testAvroVerdicts)
+	t.Run("Glue", func(t *testing.T) { testGlue(t, shell(t)) })
 	t.Run("Streams", func(t *testing.T) { testStreams(t, kafka, shell(t)) })
 	t.Run("Apicurio", func(t *testing.T) { testApicurio(t, shell(t)) })
 }
@@ -65,6 +66,21 @@ func testAvroLibrary(t *testing.T, kafka *kafkatest.Kafka, sh clusterShell) {
 			t.Errorf("%s has %s records, want %s", topic, same, count)
 		}
 	}
+}
+
+// testGlue reads what AWS Glue's library writes. It numbers Protobuf's messages by their names, also nested ones and those of maps.
+func testGlue(t *testing.T, sh clusterShell) {
+	java := kafkatest.RequireJars(t, "software.amazon.glue", "schema-registry-serde", "1.1.25")
+	avsc, proto := filepath.Join(sh.dir, "visit.avsc"), filepath.Join(sh.dir, "visit.proto")
+	fixture.WriteFile(t, avsc, []byte(`{"type":"record","name":"Visit","fields":[{"name":"page","type":"string"}]}`))
+	fixture.WriteFile(t, proto, []byte(`syntax = "proto3"; package web; message Visit { string page = 1; }
+		message Click { map<string, int32> counts = 1; message Place {} } message View { string page = 1; }`))
+	fixture.WriteFile(t, filepath.Join(sh.dir, "lines"), java.Run(t, "testdata/schemas/Glue.java", avsc, proto))
+	sh.run(`klogfs topic create $KAFKA --topic glue; klogfs produce --json $KAFKA glue lines`)
+	for format, kinds := range map[string]string{"AVRO": "glue,visit.avsc", "PROTOBUF": "glue,visit.proto:Visit", "JSON": "glue-json"} {
+		sh.check(`klogfs cat --format decoded --key `+format+` --decode `+kinds+` $KAFKA glue`, `{"page":"home"}`+"\n"+`{"page":"home"}`)
+	}
+	sh.check(`klogfs cat --format decoded --key PROTOBUF --decode glue,visit.proto:View $KAFKA glue | grep -c 'it is the message web.Visit'`, "2")
 }
 
 func testStreams(t *testing.T, kafka *kafkatest.Kafka, sh clusterShell) {

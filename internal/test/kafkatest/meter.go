@@ -14,6 +14,8 @@ type Traffic struct {
 	Logins, RefusedLogins int
 	// LargestRequest is in bytes, without the four of the size.
 	LargestRequest int
+	// AnswerBytes is the size of all answers.
+	AnswerBytes int
 	// Losses counts the connections that have lost answers.
 	Losses int
 	// Requests counts those of each kind that the broker has got, and Throttled adds up the throttle_time_ms of their answers.
@@ -74,6 +76,7 @@ func (m *Meter) addRequest(req kmsg.Request) {
 
 func (m *Meter) addAnswer(req kmsg.Request, answer []byte) {
 	m.update(func(t *Traffic) {
+		t.AnswerBytes += len(answer)
 		if wait := throttleTime(req, answer); wait > 0 {
 			t.Throttled[kmsg.Key(req.Key())] += wait
 		}
