@@ -81,6 +81,7 @@ const (
 	kindTopicRequest
 	kindWriteDecoded
 	kindTopicWriteDecoded
+	kindFetchOne
 )
 
 // inode returns the identity of a node: the inode number that stat shows, and a generation. The

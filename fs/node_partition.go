@@ -158,7 +158,10 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 		return n.enterReport(ctx, n.id(syscall.S_IFREG, kindNewest), n.newest, out)
 	}
 	if name == tree.FetchFile {
-		return n.enterFetch(ctx, out)
+		return n.enterFetch(ctx, kindFetch, 1<<20, out)
+	}
+	if name == tree.FetchOneFile {
+		return n.enterFetch(ctx, kindFetchOne, source.OneBatch, out)
 	}
 	if name == schema.Dir && n.m.opts.Schemas != nil {
 		return n.enterDir(ctx, &schemasNode{dirNode{node: node{m: n.m}}, n.p}, n.id(syscall.S_IFDIR, kindSchemas), out), 0

@@ -90,21 +90,22 @@ func (n *topicNode) enterEnds(ctx context.Context, out *fuse.EntryOut) (*gofs.In
 	}, out)
 }
 
-// enterFetch looks up tree.FetchFile.
-func (n *partitionNode) enterFetch(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+// enterFetch looks up tree.FetchFile or tree.FetchOneFile.
+func (n *partitionNode) enterFetch(ctx context.Context, k kind, maxBytes int, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	p, ok := n.p.(source.FetchedPartition)
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	return n.enterQuery(ctx, n.id(syscall.S_IFREG, kindFetch), func(ctx context.Context) (gofs.FileHandle, error) {
-		return &fetchHandle{m: n.m, p: p}, n.m.awaitClosed(ctx, n.p.TopicPartition().Topic)
+	return n.enterQuery(ctx, n.id(syscall.S_IFREG, k), func(ctx context.Context) (gofs.FileHandle, error) {
+		return &fetchHandle{m: n.m, p: p, maxBytes: maxBytes}, n.m.awaitClosed(ctx, n.p.TopicPartition().Topic)
 	}, out)
 }
 
 // fetchHandle is a tree.FetchFile that is open.
 type fetchHandle struct {
-	m *Mount
-	p source.FetchedPartition
+	m        *Mount
+	p        source.FetchedPartition
+	maxBytes int
 
 	mu sync.Mutex
 	// data is the content from the position start on, or nil before the first read.
@@ -114,11 +115,10 @@ type fetchHandle struct {
 
 // Read reads the content. The first call fetches it.
 func (h *fetchHandle) Read(ctx context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	const maxBytes = 1 << 20
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.data == nil {
-		header, batches, err := h.p.Fetch(ctx, off, maxBytes)
+		header, batches, err := h.p.Fetch(ctx, off, h.maxBytes)
 		if err == nil {
 			h.data, err = binary.Append(nil, binary.BigEndian, header)
 		}

@@ -106,8 +106,8 @@ func (u *unknowns) add(cause error) {
 	u.first = cmp.Or(u.first, cause)
 }
 
-func (u *unknowns) warn(c *cli.Context, figure string) {
+func (u *unknowns) warn(c *cli.Context, what string) {
 	if u.count > 0 {
-		warn(c, "%s is unknown for %s: %v", figure, usertext.Count(u.count, "partition", "partitions"), u.first)
+		warn(c, "%s for %s: %v", what, usertext.Count(u.count, "partition", "partitions"), u.first)
 	}
 }

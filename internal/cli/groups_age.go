@@ -9,7 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/activity"
 	"klogfs/internal/source/glance"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 
@@ -20,6 +22,8 @@ type groupAge struct {
 	AgeMs                 *int64 `json:"ageMs"`
 	// cause is the reason if they are unknown.
 	cause error
+	// hasLostRecords is set if older unread records were deleted.
+	hasLostRecords bool
 }
 
 func (a *groupAge) ageCell() string {
@@ -67,17 +71,15 @@ func printWithAges(c *cli.Context, s source.Source, groups [][]groupOffset) erro
 	for i, log := range all {
 		logs[log.TopicPartition] = &all[i]
 	}
-	glance.Each(s, len(rows), func(i int) { rows[i].addAge(c, s, logs[rows[i].partition()]) })
+	endOf, err := newLogEnder(c, s)
+	if err != nil {
+		return err
+	}
+	glance.Each(s, len(rows), func(i int) { rows[i].addAge(c, logs[rows[i].partition()], endOf) })
 	if c.Err() != nil {
 		return c.Err()
 	}
-	var bad unknowns
-	for _, row := range rows {
-		if row.cause != nil {
-			bad.add(row.cause)
-		}
-	}
-	bad.warn(c, "the age")
+	warnOfAges(c, rows)
 	for _, group := range groups {
 		if err := printOffsets(c, group); err != nil {
 			return err
@@ -86,14 +88,34 @@ func printWithAges(c *cli.Context, s source.Source, groups [][]groupOffset) erro
 	return nil
 }
 
+func warnOfAges(c *cli.Context, rows []*groupOffset) {
+	var bad, low unknowns
+	for _, row := range rows {
+		if row.cause != nil {
+			bad.add(row.cause)
+		}
+		if row.hasLostRecords {
+			low.add(fmt.Errorf("%s: records were deleted before the group %q has read them, so the age is that of the next one", row.partition(), row.Group))
+		}
+	}
+	bad.warn(c, "the age is unknown")
+	low.warn(c, "the age is too low")
+}
+
 // addAge completes a row. log is nil if the source lacks the partition.
-func (row *groupOffset) addAge(c *cli.Context, s source.Source, log *source.State) {
+func (row *groupOffset) addAge(c *cli.Context, log *source.State, endOf logEnder) {
 	row.groupAge = new(groupAge)
 	if log == nil {
-		row.cause = fmt.Errorf("%s has no partition %s", s.Info().Name, row.partition())
+		row.cause = fmt.Errorf("the source has no partition %s", row.partition())
 		return
 	}
-	end, err := logEndOf(c, s, log)
+	end, start, err := int64(0), int64(0), log.Err
+	if err == nil {
+		end, err = endOf(log)
+	}
+	if err == nil {
+		start, err = log.LogStartOffset(c.Context)
+	}
 	if err != nil {
 		row.cause = err
 		return
@@ -102,29 +124,42 @@ func (row *groupOffset) addAge(c *cli.Context, s source.Source, log *source.Stat
 	if row.CurrentOffset == nil {
 		return
 	}
-	switch ms, err := glance.First(c.Context, *log, *row.CurrentOffset); {
+	offset := *row.CurrentOffset
+	switch ms, err := glance.First(c.Context, *log, offset); {
 	case err == nil:
 		row.OldestUnreadTimestamp, row.AgeMs = &ms, new(time.Now().UnixMilli()-ms)
+		row.hasLostRecords = offset < start
 	case !errors.Is(err, logstore.ErrNoRecord):
 		row.cause = err
-	case *row.CurrentOffset > end:
+	case offset < start:
+		row.cause = fmt.Errorf("%s: all that the group %q hasn't read was deleted", row.partition(), row.Group)
+	case offset > end:
 		row.cause = fmt.Errorf("%s: the offset of the group %q is after the end of the log", row.partition(), row.Group)
-	case *row.CurrentOffset < end && log.End < end:
+	case offset < end && log.End < end:
 		row.cause = fmt.Errorf("%s: the unread records can't be read yet, as in an open transaction", row.partition())
 	default:
 		row.AgeMs = new(int64)
 	}
 }
 
-// logEndOf returns the end that the command shows without --long. A cluster has told it already.
-func logEndOf(c *cli.Context, s source.Source, log *source.State) (int64, error) {
-	if log.Err != nil || len(s.Info().LogDirs) == 0 {
-		return log.End, log.Err
+// A logEnder returns the end that the command shows without --long. In a mount, an open transaction may hide some of the log.
+type logEnder func(*source.State) (int64, error)
+
+// newLogEnder avoids a request for each partition of a cluster.
+func newLogEnder(c *cli.Context, s source.Source) (logEnder, error) {
+	if _, isCluster := s.(*remote.Store); isCluster {
+		return func(log *source.State) (int64, error) { return log.End, nil }, nil
 	}
-	bounded, err := s.Log(c.Context, log.TopicPartition)
-	if err != nil {
-		return 0, err
-	}
-	_, end, err := bounded.Bounds(c.Context)
-	return end, err
+	sampled, err := sampleMountedCluster(c, s)
+	return func(log *source.State) (int64, error) {
+		if p, ok := sampled[log.TopicPartition]; ok && p.End != activity.Unknown {
+			return p.End, nil
+		}
+		bounded, err := s.Log(c.Context, log.TopicPartition)
+		if err != nil {
+			return 0, err
+		}
+		_, end, err := bounded.Bounds(c.Context)
+		return end, err
+	}, err
 }

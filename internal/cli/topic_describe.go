@@ -18,7 +18,7 @@ import (
 )
 
 func topicListCommand() *cli.Command {
-	own := append(topicReadFlags("list"), boolFlag("long", "also print partitions, records, bytes and the newest time"))
+	own := append(topicReadFlags("list"), boolFlag("long", "also print partitions, records, bytes and the last record's time"))
 	return &cli.Command{
 		Name: "list", Usage: "print the names of topics", ArgsUsage: "[SOURCE] [GLOB]...", OnUsageError: usageError,
 		Description: `  klogfs topic list kafka://broker:9092 --exclude-internal

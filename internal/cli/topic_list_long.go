@@ -64,9 +64,15 @@ func topicListLong(c *cli.Context, s source.Source) error {
 		}
 		t.Bytes = sum(t.Bytes, size, t.lacksBytes)
 	}
-	badSizes.warn(c, "the size")
-	badTimes.warn(c, "the newest record")
-	return printMeasured(c, slices.DeleteFunc(topics, func(t *measuredTopic) bool { return t.PartitionCount == 0 })) // deleted meanwhile
+	badSizes.warn(c, "the size is unknown")
+	badTimes.warn(c, "the newest record is unknown")
+	for _, t := range topics {
+		if t.PartitionCount == 0 {
+			t.lacksRecords, t.lacksBytes, t.lacksNewest = true, true, true
+			warn(c, "the topic %q has no partitions here, or was just deleted", t.Topic)
+		}
+	}
+	return printMeasured(c, topics)
 }
 
 // sum adds a partition's figure to that of a topic. A part of the sum would mislead.
@@ -114,16 +120,29 @@ func partitionSizes(c *cli.Context, s source.Source, has func(topic string) bool
 		}
 		return sizes, err
 	}
-	sample, err := s.Sample(c.Context) // the mount of a cluster
+	sampled, err := sampleMountedCluster(c, s)
+	for tp, p := range sampled {
+		if p.Bytes != activity.Unknown {
+			sizes[tp] = p.Bytes
+		}
+	}
+	return sizes, err
+}
+
+// sampleMountedCluster returns the ends and sizes of all partitions. It returns none for log directories and their mount.
+func sampleMountedCluster(c *cli.Context, s source.Source) (map[logstore.TopicPartition]activity.Partition, error) {
+	if len(s.Info().LogDirs) > 0 {
+		return nil, nil
+	}
+	sample, err := s.Sample(c.Context)
 	if err != nil {
 		return nil, err
 	}
+	all := map[logstore.TopicPartition]activity.Partition{}
 	for _, p := range sample.Partitions {
-		if p.Bytes != activity.Unknown {
-			sizes[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}] = p.Bytes
-		}
+		all[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}] = p
 	}
-	return sizes, nil
+	return all, nil
 }
 
 func printMeasured(c *cli.Context, topics []*measuredTopic) error {

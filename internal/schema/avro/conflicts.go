@@ -3,7 +3,9 @@ package avro
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"klogfs/internal/schema"
@@ -121,7 +123,9 @@ func (c *resolution) compare(p *pair) {
 // compareDecimals allows the reader more digits, as Confluent's registry does. The specification wants the same number.
 func (c *resolution) compareDecimals(p *pair) {
 	r, w := p.r.logical, p.w.logical
-	if r.scale != w.scale || r.precision < w.precision {
+	if r.scale != w.scale {
+		c.report(p, "the reader's decimal has the scale %d, and the writer's %d", r.scale, w.scale)
+	} else if r.precision < w.precision {
 		c.report(p, "the reader's decimal(%d,%d) can't hold the writer's decimal(%d,%d)", r.precision, r.scale, w.precision, w.scale)
 	}
 }
@@ -191,7 +195,7 @@ func (c *resolution) compareSymbols(p *pair) {
 	}
 }
 
-// mayHold reports whether a type can have a default, without looking into records, arrays and maps.
+// mayHold reports whether a default fits a reader's type. A registry stores one that doesn't, but it can't fill an old record.
 func (c *resolution) mayHold(n *node, value any) bool {
 	c.names += 1 + len(n.names)
 	if c.names > mostNames {
@@ -200,19 +204,39 @@ func (c *resolution) mayHold(n *node, value any) bool {
 	if n.kind == kindUnion {
 		return slices.ContainsFunc(n.children, func(branch *node) bool { return c.mayHold(branch, value) })
 	}
+	isOdd := func(element any) bool { return !c.mayHold(n.children[0], element) }
 	switch value := value.(type) {
 	case bool:
 		return n.kind == kindBoolean
 	case float64:
 		return n.kind >= kindInt && n.kind <= kindDouble
-	case string: // Java parses it for a float, which may be "NaN"
-		return n.kind >= kindFloat && n.kind <= kindFixed || n.kind == kindEnum && slices.Contains(n.names, value)
+	case string:
+		if n.kind == kindFloat || n.kind == kindDouble { // Java parses it, as for "NaN"
+			_, err := strconv.ParseFloat(value, 64)
+			return err == nil
+		}
+		return n.kind >= kindBytes && n.kind <= kindFixed || n.kind == kindEnum && slices.Contains(n.names, value)
 	case []any:
-		return n.kind == kindArray
+		return n.kind == kindArray && !slices.ContainsFunc(value, isOdd)
 	case map[string]any:
-		return n.kind == kindRecord || n.kind == kindMap
+		if n.kind == kindRecord {
+			return c.mayFill(n, value)
+		}
+		c.names += len(value)
+		return n.kind == kindMap && !slices.ContainsFunc(slices.Collect(maps.Values(value)), isOdd)
 	}
 	return n.kind == kindNull
+}
+
+// mayFill is mayHold for a record.
+func (c *resolution) mayFill(n *node, members map[string]any) bool {
+	for i, name := range n.names {
+		member, isGiven := members[name]
+		if isGiven && !c.mayHold(n.children[i], member) || !isGiven && !n.hasDefault(i) {
+			return false
+		}
+	}
+	return true
 }
 
 func indexOf(names []string) map[string]int {

@@ -23,6 +23,8 @@ type jsonJudge struct {
 	// assumed has the comparisons that have begun and not failed, and order has their order. That ends cycles.
 	assumed map[comparison]bool
 	order   []comparison
+	// nextBranch is for findBranch, by the address of a choice.
+	nextBranch map[string]int
 
 	pairs, members int
 }
@@ -38,7 +40,7 @@ func checkJSON(found *findings, reader, writer *schema.Schema) error {
 	if err != nil {
 		return err
 	}
-	j := jsonJudge{findings: found, assumed: map[comparison]bool{}}
+	j := jsonJudge{findings: found, assumed: map[comparison]bool{}, nextBranch: map[string]int{}}
 	for _, path := range sharedRoots(asObject(r.Root.JSON), asObject(w.Root.JSON)) {
 		var roots [2]*subschema
 		for i, g := range []*graph{r, w} {
@@ -76,7 +78,7 @@ func (j *jsonJudge) begin(c comparison) (isNew bool, _ error) {
 		return false, nil
 	}
 	j.pairs++
-	j.members += c.r.size() + c.w.size()
+	j.members += c.r.size + c.w.size
 	if j.isExhausted() {
 		return false, errTooComplex
 	}
@@ -102,7 +104,7 @@ func (j *jsonJudge) compare(r, w *subschema, of kinds) error {
 	case r.choice == "" && w.choice == "":
 		return j.compareRules(r, w, of)
 	case w.choice != "" && len(w.rules) == 1:
-		for _, branch := range w.branches() {
+		for _, branch := range w.branches {
 			if err := j.compare(r, branch, of); err != nil {
 				return err
 			}
@@ -140,23 +142,35 @@ func (j *jsonJudge) compareBeside(r, w *subschema, of kinds) error {
 // compareBranches finds a branch of the reader's choice for each kind.
 func (j *jsonJudge) compareBranches(r, w *subschema, of kinds) error {
 	var some, shared kinds
-	branches := r.branches()
-	for _, branch := range branches {
+	for _, branch := range r.branches {
 		shared |= some & branch.kinds
 		some |= branch.kinds
 	}
 	j.reportKinds(r, of&^some)
-	for _, branch := range branches {
+	for _, branch := range r.branches {
 		if err := j.compare(branch, w, of&branch.kinds&^shared); err != nil {
 			return err
 		}
 	}
 	for kind := range (of & shared).each {
-		if !slices.ContainsFunc(branches, func(branch *subschema) bool { return branch.kinds&kind != 0 && j.accepts(branch, w, kind) }) {
+		if !j.findBranch(r, w, kind) {
 			return j.orExhausted(fmt.Errorf("no single branch of %s/%s accepts all of the writer's %s", r.Path(), r.choice, w.Path()))
 		}
 	}
 	return nil
+}
+
+// findBranch begins after the last one that has fit, because two versions mostly have their branches in the same order.
+func (j *jsonJudge) findBranch(r, w *subschema, kind kinds) bool {
+	first := j.nextBranch[r.Address]
+	for n := range r.branches {
+		i := (first + n) % len(r.branches)
+		if r.branches[i].kinds&kind != 0 && j.accepts(r.branches[i], w, kind) {
+			j.nextBranch[r.Address] = i + 1
+			return true
+		}
+	}
+	return false
 }
 
 func (j *jsonJudge) orExhausted(err error) error {
@@ -181,6 +195,9 @@ func (j *jsonJudge) accepts(r, w *subschema, of kinds) bool {
 	return false
 }
 
+// standAlone has keywords that affect no other, so a reader without one only accepts more.
+var standAlone = []string{"pattern", "format", "multipleOf", "uniqueItems"}
+
 // compareRules is like compare, for subschemas without a choice.
 func (j *jsonJudge) compareRules(r, w *subschema, of kinds) error {
 	of &= w.ownKinds()
@@ -198,6 +215,9 @@ func (j *jsonJudge) compareRules(r, w *subschema, of kinds) error {
 		if isAboutValues(keyword, r.Draft) || isAboutProperties(keyword, r, w) || of&concernOf(keyword, r, w) == 0 {
 			continue
 		}
+		if !has(r.rules, keyword) && slices.Contains(standAlone, keyword) {
+			continue
+		}
 		if err := j.compareKeyword(keyword, r, w, j.comparerOf(keyword, of)); err != nil {
 			return err
 		}
@@ -212,7 +232,7 @@ func (j *jsonJudge) compareRules(r, w *subschema, of kinds) error {
 // whole schema accept fewer, so nothing may change.
 func (j *jsonJudge) comparerOf(keyword string, of kinds) func(r, w *subschema) error {
 	switch keyword {
-	case "items", "prefixItems", "additionalProperties":
+	case "items", "prefixItems", "additionalProperties", "propertyNames":
 		return func(r, w *subschema) error { return j.compare(r, w, anyKind) }
 	case "allOf", "anyOf", "$dynamicRef", "$recursiveRef":
 		return func(r, w *subschema) error { return j.compare(r, w, of) }
@@ -253,12 +273,4 @@ func (j *jsonJudge) compareKeyword(keyword string, r, w *subschema, compare func
 
 func changed(r *subschema, keyword string) error {
 	return fmt.Errorf("%s/%s has changed", r.Path(), keyword)
-}
-
-// size returns about how much work it is to compare a subschema, without those within it.
-func (s *subschema) size() (n int) {
-	for _, value := range s.rules {
-		n += 1 + len(asList(value)) + len(asObject(value))
-	}
-	return n
 }

@@ -1,6 +1,8 @@
 package compat
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,10 +24,13 @@ type subschema struct {
 	rules object
 	// inner has the subschemas of each keyword that has some, by their names or numbers. A single one has the name "".
 	inner map[string]map[string]*subschema
-	// choice is "", or a keyword that accepts a value if one of its subschemas does.
-	choice string
+	// choice is "", or a keyword that accepts a value if one of its branches does.
+	choice   string
+	branches []*subschema
 	// kinds has at least those of all values that it accepts.
 	kinds kinds
+	// size is about how much work it is to compare it, without those within it.
+	size int
 }
 
 // A graph has the subschemas of a schema by their addresses.
@@ -62,6 +67,9 @@ func (g *graph) add(p jsonschema.Place, added *[]*subschema) (*subschema, error)
 		}
 		if places != nil {
 			s.inner[keyword] = map[string]*subschema{}
+			s.size += 1 + len(places)
+		} else {
+			s.size += sizeOf(s.rules[keyword])
 		}
 		for _, name := range names(places, nil) {
 			s.inner[keyword][name], err = g.add(places[name], added)
@@ -114,13 +122,14 @@ func (g *graph) classify(s *subschema) error {
 	g.isClassified[s] = false
 	s.kinds = s.ownKinds()
 	for _, keyword := range []string{"oneOf", "anyOf", "allOf", "$ref"} {
-		branches := s.inner[keyword]
-		var some, shared kinds
-		for _, branch := range branches {
+		var branches []*subschema
+		var some kinds
+		for i := range len(s.inner[keyword]) {
+			branch := cmp.Or(s.inner[keyword][strconv.Itoa(i)], s.inner[keyword][""])
 			if err := g.classify(branch); err != nil {
 				return err
 			}
-			shared |= some & branch.kinds
+			branches = append(branches, branch)
 			some |= branch.kinds
 		}
 		if len(branches) == 0 {
@@ -130,12 +139,57 @@ func (g *graph) classify(s *subschema) error {
 		if keyword == "$ref" { // up to draft 7, it overrides the keywords beside it
 			s.kinds = some
 		}
-		if len(branches) == 1 || keyword == "anyOf" || keyword == "oneOf" && shared == 0 {
-			s.choice = keyword
+		if len(branches) == 1 || keyword == "anyOf" || keyword == "oneOf" && areDisjoint(branches) {
+			s.choice, s.branches = keyword, branches
 		}
 	}
 	g.isClassified[s] = true
 	return nil
+}
+
+// areDisjoint reports whether no value fits two subschemas, by their kinds or by the values that they list.
+func areDisjoint(all []*subschema) bool {
+	var some, unlisted kinds
+	owners := map[string]*subschema{}
+	for _, s := range all {
+		values, isListed := s.listed(s.kinds)
+		isListed = isListed && !has(s.rules, "$ref")
+		if s.kinds&unlisted != 0 || !isListed && s.kinds&some != 0 {
+			return false
+		}
+		some |= s.kinds
+		if !isListed {
+			unlisted |= s.kinds
+			continue
+		}
+		for _, v := range values {
+			if cmp.Or(owners[spelling(v)], s) != s {
+				return false
+			}
+			owners[spelling(v)] = s
+		}
+	}
+	return true
+}
+
+// sizeOf returns about how many values some JSON has. A long one counts as several.
+func sizeOf(v any) int {
+	size := 1
+	switch v := v.(type) {
+	case string:
+		size += len(v) / 64
+	case json.Number:
+		size += len(v) / 8
+	case []any:
+		for _, element := range v {
+			size += sizeOf(element)
+		}
+	case object:
+		for name, member := range v {
+			size += sizeOf(name) + sizeOf(member)
+		}
+	}
+	return size
 }
 
 // rulesOf returns the keywords of a subschema that may restrict values.
@@ -149,14 +203,6 @@ func rulesOf(v any) object {
 		delete(keywords, keyword)
 	}
 	return keywords
-}
-
-// branches returns the subschemas of the choice.
-func (s *subschema) branches() (all []*subschema) {
-	for _, name := range names(s.inner[s.choice], nil) {
-		all = append(all, s.inner[s.choice][name])
-	}
-	return all
 }
 
 // beside returns the keywords beside the choice, if there is one.

@@ -43,7 +43,7 @@ func TestJSONProperties(t *testing.T) {
 		{"named like an annotation", closed(a), closed(a + `,"title":{}`), ok, no},
 		{"partly open", open(a, partly), open(both, partly), `unknown: "b"`, unknown},
 		{"patterns", closed(a, pattern), closed(both, pattern), unknown, unknown},
-		{"a problem beside another change", open(a), open(`"a":{"type":"string","format":"date"},`+propertyB, needsB), no, unknown},
+		{"a problem beside another change", open(a), open(`"a":{"type":"string","x":1},`+propertyB, needsB), no, unknown},
 	})
 }
 
@@ -134,6 +134,10 @@ func TestJSONContext(t *testing.T) {
 		{"null twice in a oneOf", `{"oneOf":[{"type":"null"},{"type":"string"}]}`, `{"oneOf":[{"type":"null"},{"type":["string","null"]}]}`, unknown, unknown},
 		{"beside a $ref", `{"$ref":"#/definitions/t","maxLength":1` + text, `{"type":"string","maxLength":1}`, unknown, unknown},
 		{"bound beside a $ref", `{"$ref":"#/definitions/t","maxLength":1` + text, `{"$ref":"#/definitions/t","maxLength":2` + text, ok, no},
+		{"removed format", `{"type":"string","format":"date"}`, `{"type":"string"}`, ok, unknown},
+		{"names", `{"propertyNames":{"enum":["a"]}}`, `{"propertyNames":{"enum":["a","b"]}}`, ok, no},
+		{"enum as oneOf", `{"oneOf":[{"const":1},{"const":2}]}`, `{"oneOf":[{"const":1},{"const":3},{"const":2}]}`, ok, unknown},
+		{"value twice in a oneOf", `{"oneOf":[{"const":1},{"const":2}]}`, `{"oneOf":[{"const":1},{"enum":[1,2]}]}`, unknown, unknown},
 		{"written out", `{"$ref":"#/definitions/t"` + text, `{"type":"string"}`, ok, ok},
 		{"definition for others", `{"definitions":{"t":{"enum":[1]}}}`, `{"definitions":{"t":{"enum":[1,2]}}}`, ok, no},
 		{"own name", `{"$id":"http://example.com/1"}`, `{"$id":"http://example.com/2"}`, ok, ok},
@@ -170,4 +174,11 @@ func TestJSONLimits(t *testing.T) {
 	}
 	expect(t, ending(`{"maximum":2}`), ending(`{"maximum":1}`), ok)
 	expect(t, ending(`{"maximum":1}`), ending(`{"maximum":2}`), "unknown: too complex")
+
+	// A long anyOf is judged, but not a large value that is compared again and again.
+	constants := repeat(1000, `{"const":"zone <i>"}`, ",")
+	expect(t, parse(schema.JSON, `{"anyOf":[{"const":"new"},`+constants+"]}"), parse(schema.JSON, `{"anyOf":[`+constants+"]}"), ok)
+	large := `,"$defs":{"e":{"enum":[[1],[` + repeat(5000, "null", ",") + "]]}}"
+	reader := `{"properties":{` + repeat(1000, `"p<i>":{"$ref":"#/$defs/e"}`, ",") + "}" + large + "}"
+	expect(t, parse(schema.JSON, reader), parse(schema.JSON, open(repeat(1000, `"p<i>":{"const":[1]}`, ","))), "unknown: too complex")
 }

@@ -55,8 +55,8 @@ type answers struct {
 	e    *edition
 	file *answer                // nil unless the user has named a file for them
 	last atomic.Pointer[answer] // what get has returned last
-	// subject is nil until data that fits the file has begun like an ID. See latestID.
-	subject atomic.Pointer[int32]
+	// subject is nil until data for the file has begun like an ID.
+	subject atomic.Pointer[latestVersion]
 	// missing is how many of them are errors.
 	missing     atomic.Int32
 	mostMissing int32
@@ -166,7 +166,7 @@ func (all *answers) hold(known func() contents) bool {
 	return !slices.ContainsFunc(given, func(a *answer) bool {
 		s, err := all.e.r.find(a.id, all.e.tp, all.areForKeys(), known)
 		if a.err == nil {
-			return err == nil && !s.Equal(a.schema)
+			return err == nil && (!s.Equal(a.schema) || all.isOwn(s) != all.isOwn(a.schema))
 		}
 		return err == nil || newAnswer(a.id, nil, err).sum != a.sum
 	})

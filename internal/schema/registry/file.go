@@ -50,7 +50,8 @@ func (f *field) hasIDHeader() bool {
 // appendByFile decodes a field with the user's file. Plain Avro often begins like an ID, so only one of the topic's own subject
 // comes before the file.
 func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) ([]byte, error) {
-	if own := e.ownSchemaOf(f, from, p); own != nil {
+	own, unchecked := e.ownSchemaOf(f, from, p)
+	if own != nil {
 		if text, err := e.r.decoders.decode(dst, own, p); err == nil {
 			return text, nil
 		}
@@ -61,7 +62,7 @@ func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) 
 		if p.doubt != "" {
 			e.warnOfDoubt(from.file, f, p.doubt)
 		}
-		e.warnOfHeader(f, from)
+		e.warnOfHeader(f, from, unchecked)
 		return text, nil
 	}
 	p.isGlue = false

@@ -15,58 +15,66 @@ import (
 // smallIDs is above the numbers that a registry reaches by counting.
 const smallIDs = 1 << 24
 
-// latestID returns the ID of the latest version in the topic's subject, or 0 if none is known. The result is always the same.
-func (all *answers) latestID() int32 {
-	if all.subject.Load() == nil {
-		id, _ := all.askLatestID() // warnOfHeader needs no registry
-		all.subject.CompareAndSwap(nil, &id)
-	}
-	return *all.subject.Load()
+// A latestVersion is that of the topic's subject. The ID is 0 if there is none, or if looking for it has failed.
+type latestVersion struct {
+	id  int32
+	err error
 }
 
-func (all *answers) askLatestID() (int32, error) {
+// latest always returns the same result.
+func (all *answers) latest() *latestVersion {
+	if all.subject.Load() == nil {
+		all.subject.CompareAndSwap(nil, all.askLatest())
+	}
+	return all.subject.Load()
+}
+
+func (all *answers) askLatest() *latestVersion {
 	owner := schema.Owner{Topic: all.e.tp.Topic, Keys: all.areForKeys()}
 	found, err := all.e.r.askLatest(owner.DefaultSubject(), all.e.tp)
-	return found.ID, err
+	return &latestVersion{found.ID, err}
 }
 
-// hasNewVersion reports whether a new edition would get another result from latestID.
+// hasNewVersion reports whether a new edition would get another latest version.
 func (all *answers) hasNewVersion() bool {
 	known := all.subject.Load()
 	if known == nil {
 		return false
 	}
-	id, err := all.askLatestID()
-	return err == nil && id != *known
+	now := all.askLatest()
+	return now.err == nil && now.id != known.id
 }
 
-// ownSchemaOf returns the answer for the ID at the start of a field, if the topic's subject has it, and sets the payload. Without
-// a subject it looks up no ID, because plain data can begin like millions of them.
-func (e *edition) ownSchemaOf(f *field, from *answers, p *payload) *answer {
+// isOwn reports whether a subject of the topic has a schema, if that can matter for the text.
+func (all *answers) isOwn(s *schema.Schema) bool {
+	return s != nil && all.subject.Load() != nil && (s.OfKeys && all.areForKeys() || s.OfValues && !all.areForKeys())
+}
+
+// ownSchemaOf returns the answer for the ID at the start of a field, if the topic's subject has it, and sets the payload. It
+// fails if it can't tell. Without a subject it looks up no ID, because plain data can begin like millions of them.
+func (e *edition) ownSchemaOf(f *field, from *answers, p *payload) (*answer, error) {
 	wire := schema.SplitWith(f.data, nil, &p.Payload)
 	if wire == nil {
-		return nil
+		return nil, nil
 	}
-	id, latest := wire.Parse(), from.latestID()
-	if latest == 0 || id.Number > max(latest, smallIDs) {
-		return nil
+	id, latest := wire.Parse(), from.latest()
+	if latest.id == 0 || id.Number > max(latest.id, smallIDs) {
+		return nil, latest.err
 	}
-	a := from.of(wire)
-	switch {
-	case a.err != nil:
-		return nil
-	case id.Number == 0, id.Number == latest: // no GUID matches by chance
-	case from.areForKeys() && !a.schema.OfKeys, !from.areForKeys() && !a.schema.OfValues:
-		return nil
+	switch a := from.of(wire); {
+	case errors.Is(a.err, schema.ErrUnavailable), errors.Is(a.err, errNotAsked):
+		return nil, a.err
+	case a.err == nil && (id.Number == 0 || id.Number == latest.id || from.isOwn(a.schema)): // no GUID matches by chance
+		return a, nil
 	}
-	return a
+	return nil, nil
 }
 
-// warnOfHeader warns if a field that fits the file would also fit it without an ID at its start. That ID may be of another
-// subject, or of a registry that klogfs doesn't know.
-func (e *edition) warnOfHeader(f *field, from *answers) {
-	var rest payload
-	wire := schema.SplitWith(f.data, nil, &rest.Payload)
+// warnOfHeader is for a field that fits the file. It warns if an ID at its start couldn't be checked for some reason, or if the
+// field would also fit without it. That ID may be of another subject, or of a registry that klogfs doesn't know.
+func (e *edition) warnOfHeader(f *field, from *answers, unchecked error) {
+	var rest schema.Payload
+	wire := schema.SplitWith(f.data, nil, &rest)
 	if wire == nil || from.file.loggedHeader.Load() {
 		return
 	}
@@ -74,11 +82,16 @@ func (e *edition) warnOfHeader(f *field, from *answers) {
 	if id.Number == 0 || id.Number >= smallIDs {
 		return
 	}
-	if _, err := e.r.decoders.decode(nil, from.file, new(rest)); err != nil || from.file.loggedHeader.Swap(true) {
+	advice := "if the producer uses a registry, read with that instead of --decode"
+	if unchecked != nil {
+		advice = "that can't be checked: " + unchecked.Error()
+	} else if _, err := e.r.decoders.decode(nil, from.file, &payload{Payload: rest}); err != nil {
 		return
 	}
-	cause := fmt.Sprintf("the %s fits %s, but may instead begin with a registry's header for the ID %s; "+
-		"if the producer uses a registry, read with that instead of --decode", f.name, from.file.name, id)
+	if from.file.loggedHeader.Swap(true) {
+		return
+	}
+	cause := fmt.Sprintf("the %s fits %s, but may instead begin with a registry's header for the ID %s; %s", f.name, from.file.name, id, advice)
 	e.r.opts.Log.Warn("records may be misread",
 		slog.String("partition", e.tp.String()), slog.Int64("offset", f.r.Offset), slog.String("cause", cause))
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"sync"
 
 	"klogfs/internal/schema"
@@ -28,8 +29,9 @@ type savedAnswers struct {
 	Missing map[string]string `json:"missing,omitempty"`
 	// Others is a checksum of the contents that answer for all other IDs, if the answers are frozen.
 	Others string `json:"others,omitzero"`
-	// Subject is the result of latestID, if that was needed.
-	Subject *int32 `json:"subject,omitempty"`
+	// Subject is the latest ID of the topic's subject, if a file has needed that. Then Own has the IDs of Found that are the topic's.
+	Subject *int32   `json:"subject,omitempty"`
+	Own     []string `json:"own,omitempty"`
 }
 
 // hasMissing reports whether some records look as if they had an ID. Another release may know better.
@@ -68,7 +70,9 @@ func (e *edition) hasOptionsOf(s *saved) bool { return s.Serde == e.serde && s.F
 func (all *answers) save() (s savedAnswers) {
 	all.mu.RLock()
 	defer all.mu.RUnlock()
-	s.Subject = all.subject.Load()
+	if latest := all.subject.Load(); latest != nil {
+		s.Subject = &latest.id
+	}
 	if len(all.byID) == 0 {
 		return s
 	}
@@ -79,7 +83,11 @@ func (all *answers) save() (s savedAnswers) {
 		} else {
 			s.Missing[id.String()] = a.sum
 		}
+		if s.Subject != nil && all.isOwn(a.schema) {
+			s.Own = append(s.Own, id.String())
+		}
 	}
+	slices.Sort(s.Own)
 	return s
 }
 
@@ -92,12 +100,16 @@ func (all *answers) others() string {
 }
 
 func (all *answers) confirm(s savedAnswers) bool {
-	if s.Subject != nil && *s.Subject != all.latestID() {
+	if s.Subject != nil && *s.Subject != all.latest().id {
 		return false
 	}
 	for _, sums := range []map[string]string{s.Found, s.Missing} { // the missing ones may freeze the answers
 		for name, sum := range sums {
-			if id, ok := schema.ParseID(name); !ok || all.get(id).sum != sum {
+			id, ok := schema.ParseID(name)
+			if !ok || all.get(id).sum != sum {
+				return false
+			}
+			if s.Subject != nil && all.isOwn(all.get(id).schema) != slices.Contains(s.Own, name) {
 				return false
 			}
 		}

@@ -38,9 +38,11 @@ func Logs(ctx context.Context, s source.Source, topics []string) ([]source.State
 // Each calls a function for each index below n, for as many at a time as suit the source.
 func Each(s source.Source, n int, look func(i int)) {
 	const mostAtOnce = 256 // each may wait for a batch of 1 MB, and has a time limit
-	info := s.Info()
 	var g errgroup.Group
-	g.SetLimit(max(info.Readers, min(info.SmallReads, mostAtOnce)))
+	g.SetLimit(s.Info().Readers)
+	if len(s.Info().LogDirs) == 0 { // a cluster, or its mount
+		g.SetLimit(mostAtOnce)
+	}
 	for i := range n {
 		g.Go(func() error {
 			look(i)

@@ -78,9 +78,16 @@ func (f fetcher) OffsetForTime(ctx context.Context, ms int64) (int64, error) {
 	return offset, fetchError(err)
 }
 
-// Fetch implements fetched.Fetcher. The mount chooses the size.
-func (f fetcher) Fetch(_ context.Context, offset int64, _ int) (header tree.FetchHeader, batches fetched.Batches, _ error) {
-	file, err := tree.OpenFile(f.dir.path(tree.FetchFile), os.O_RDONLY)
+// Fetch implements fetched.Fetcher. The mount chooses the size, unless that is one batch.
+func (f fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (header tree.FetchHeader, batches fetched.Batches, _ error) {
+	name := tree.FetchFile
+	if maxBytes == source.OneBatch {
+		name = tree.FetchOneFile
+	}
+	file, err := tree.OpenFile(f.dir.path(name), os.O_RDONLY)
+	if isGone(err) && name == tree.FetchOneFile { // an older release may run the mount
+		return f.Fetch(ctx, offset, 1)
+	}
 	if err != nil {
 		return header, batches, fetchError(err)
 	}

@@ -42,6 +42,8 @@ const (
 	// From there on, the open file has a FetchHeader in big-endian order, and the batches. A file for each offset would be
 	// simpler, but the kernel would remember millions of them.
 	FetchFile = "fetch"
+	// FetchOneFile is like it, but fetches only about one batch.
+	FetchOneFile = "fetch-one"
 )
 
 // A TopicRequest changes a topic in one step, which mkdir can't. One of the first three fields names the topic.

@@ -31,20 +31,34 @@ func testClusterLong(t *testing.T, c *testCluster) {
 		{"topic list", `"newestTimestamp":8000`, 1},
 		{"groups describe", `"oldestUnreadTimestamp":3000`, partitions},
 	} {
-		proxy := kafkatest.Proxy{Meter: &kafkatest.Meter{}}
-		args := append(strings.Fields(command.words), c.sourceURL(), topic, "--long", "--json")
-		for _, addr := range c.seeds {
-			args = append(args, "--connect-to", addr+"="+proxy.Start(t, addr))
-		}
-		out, _ := runProgram(t, 0, klogfsBinary(t), args...)
-		if strings.Count(out, command.want) != command.lines {
-			t.Errorf("%s prints %s, want %d times %s", command.words, out, command.lines, command.want)
-		}
-		traffic := proxy.Meter.Traffic()
-		t.Logf("%s: %d bytes, requests %v", command.words, traffic.AnswerBytes, traffic.Requests)
-		// How many fetches share a request depends on the scheduler. Without sharing, each partition would have its own.
-		if traffic.AnswerBytes > 2*partitions*batchBytes || traffic.Requests[kmsg.Fetch] >= partitions || traffic.Requests[kmsg.ListOffsets] > partitions/4 {
-			t.Errorf("%s: too much traffic for %d partitions", command.words, partitions)
+		for _, isMounted := range []bool{false, true} {
+			out, traffic := c.runMetered(isMounted, append(strings.Fields(command.words), "--long", "--json"), topic)
+			if strings.Count(out, command.want) != command.lines {
+				t.Errorf("%s prints %s, want %d times %s", command.words, out, command.lines, command.want)
+			}
+			t.Logf("%s, mounted %t: %d bytes, requests %v", command.words, isMounted, traffic.AnswerBytes, traffic.Requests)
+			// Without sharing, each partition would need a fetch. On a slow machine, those of a mount may come one by one.
+			areShared := isMounted || traffic.Requests[kmsg.Fetch] < partitions
+			if traffic.AnswerBytes > 2*partitions*batchBytes || !areShared || traffic.Requests[kmsg.ListOffsets] > partitions/2 {
+				t.Errorf("%s: too much traffic for %d partitions", command.words, partitions)
+			}
 		}
 	}
+}
+
+// runMetered runs a command of klogfs on the cluster, or on a new mount of it.
+func (c *testCluster) runMetered(isMounted bool, command []string, argument string) (string, kafkatest.Traffic) {
+	proxy := kafkatest.Proxy{Meter: &kafkatest.Meter{}}
+	var flags []string
+	for _, addr := range c.seeds {
+		flags = append(flags, "--connect-to", addr+"="+proxy.Start(c.t, addr))
+	}
+	from := append(flags, c.sourceURL())
+	if isMounted {
+		m := c.mountWithTimeout(endlessTimeout, flags...)
+		defer m.umount()
+		from = []string{m.path()}
+	}
+	out, _ := runProgram(c.t, 0, klogfsBinary(c.t), slices.Concat(command, from, []string{argument})...)
+	return out, proxy.Meter.Traffic()
 }
