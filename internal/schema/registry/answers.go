@@ -57,6 +57,8 @@ type answers struct {
 	last atomic.Pointer[answer] // what get has returned last
 	// subject is nil until data for the file has begun like an ID.
 	subject atomic.Pointer[latestVersion]
+	// headerChecks counts the first calls of warnOfHeader for such data.
+	headerChecks atomic.Int32
 	// missing is how many of them are errors.
 	missing     atomic.Int32
 	mostMissing int32

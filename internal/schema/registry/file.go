@@ -50,7 +50,12 @@ func (f *field) hasIDHeader() bool {
 // appendByFile decodes a field with the user's file. Plain Avro often begins like an ID, so only one of the topic's own subject
 // comes before the file.
 func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) ([]byte, error) {
-	own, unchecked := e.ownSchemaOf(f, from, p)
+	var own *answer
+	var unchecked error
+	wire := schema.SplitWith(f.data, nil, &p.Payload)
+	if wire != nil {
+		own, unchecked = from.ownSchemaOf(wire)
+	}
 	if own != nil {
 		if text, err := e.r.decoders.decode(dst, own, p); err == nil {
 			return text, nil
@@ -62,7 +67,9 @@ func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) 
 		if p.doubt != "" {
 			e.warnOfDoubt(from.file, f, p.doubt)
 		}
-		e.warnOfHeader(f, from, unchecked)
+		if wire != nil {
+			e.warnOfHeader(f, from, wire, unchecked)
+		}
 		return text, nil
 	}
 	p.isGlue = false

@@ -50,21 +50,17 @@ func (all *answers) isOwn(s *schema.Schema) bool {
 	return s != nil && all.subject.Load() != nil && (s.OfKeys && all.areForKeys() || s.OfValues && !all.areForKeys())
 }
 
-// ownSchemaOf returns the answer for the ID at the start of a field, if the topic's subject has it, and sets the payload. It
-// fails if it can't tell. Without a subject it looks up no ID, because plain data can begin like millions of them.
-func (e *edition) ownSchemaOf(f *field, from *answers, p *payload) (*answer, error) {
-	wire := schema.SplitWith(f.data, nil, &p.Payload)
-	if wire == nil {
-		return nil, nil
-	}
-	id, latest := wire.Parse(), from.latest()
+// ownSchemaOf returns the answer for an ID if the topic's subject has it, and fails if it can't tell. Without a subject it
+// looks up no ID, because plain data can begin like millions of them.
+func (all *answers) ownSchemaOf(wire schema.WireID) (*answer, error) {
+	id, latest := wire.Parse(), all.latest()
 	if latest.id == 0 || id.Number > max(latest.id, smallIDs) {
 		return nil, latest.err
 	}
-	switch a := from.of(wire); {
+	switch a := all.of(wire); {
 	case errors.Is(a.err, schema.ErrUnavailable), errors.Is(a.err, errNotAsked):
 		return nil, a.err
-	case a.err == nil && (id.Number == 0 || id.Number == latest.id || from.isOwn(a.schema)): // no GUID matches by chance
+	case a.err == nil && (id.Number == 0 || id.Number == latest.id || all.isOwn(a.schema)): // no GUID matches by chance
 		return a, nil
 	}
 	return nil, nil
@@ -72,20 +68,21 @@ func (e *edition) ownSchemaOf(f *field, from *answers, p *payload) (*answer, err
 
 // warnOfHeader is for a field that fits the file. It warns if an ID at its start couldn't be checked for some reason, or if the
 // field would also fit without it. That ID may be of another subject, or of a registry that klogfs doesn't know.
-func (e *edition) warnOfHeader(f *field, from *answers, unchecked error) {
-	var rest schema.Payload
-	wire := schema.SplitWith(f.data, nil, &rest)
-	if wire == nil || from.file.loggedHeader.Load() {
+func (e *edition) warnOfHeader(f *field, from *answers, wire schema.WireID, unchecked error) {
+	id := wire.Parse()
+	if id.Number == 0 || id.Number >= smallIDs || from.file.loggedHeader.Load() {
 		return
 	}
-	id := wire.Parse()
-	if id.Number == 0 || id.Number >= smallIDs {
+	const firstChecks, thenEvery = 1024, 61 // plain data can always begin so, and a check takes four times as long as decoding
+	if from.headerChecks.Load() < firstChecks {
+		from.headerChecks.Add(1)
+	} else if f.r.Offset%thenEvery != 0 {
 		return
 	}
 	advice := "if the producer uses a registry, read with that instead of --decode"
 	if unchecked != nil {
 		advice = "that can't be checked: " + unchecked.Error()
-	} else if _, err := e.r.decoders.decode(nil, from.file, &payload{Payload: rest}); err != nil {
+	} else if _, err := e.r.decoders.decode(nil, from.file, &payload{Payload: schema.Payload{Data: f.data[len(wire):]}}); err != nil {
 		return
 	}
 	if from.file.loggedHeader.Swap(true) {
