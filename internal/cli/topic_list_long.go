@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/glance"
+	"klogfs/internal/source/local"
 	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
@@ -64,15 +65,32 @@ func topicListLong(c *cli.Context, s source.Source) error {
 		}
 		t.Bytes = sum(t.Bytes, size, t.lacksBytes)
 	}
+	noteOtherBrokers(c, s, logs)
 	badSizes.warn(c, "the size is unknown")
 	badTimes.warn(c, "the newest record is unknown")
 	for _, t := range topics {
 		if t.PartitionCount == 0 {
-			t.lacksRecords, t.lacksBytes, t.lacksNewest = true, true, true
+			t.lacksRecords = true
+			t.lacksBytes = true
+			t.lacksNewest = true
 			warn(c, "the topic %q has no partitions here, or was just deleted", t.Topic)
 		}
 	}
 	return printMeasured(c, topics)
+}
+
+// noteOtherBrokers says if the figures may lack partitions. A mount doesn't tell whose disk it shows, but a gap does.
+func noteOtherBrokers(c *cli.Context, s source.Source, logs []source.State) {
+	dirs, isLocal := s.(*local.Store)
+	isBrokers := isLocal && s.Info().ClusterID != "" && !dirs.IsMirror()
+	hasGap := false
+	for i, log := range logs {
+		previous := logstore.TopicPartition{Topic: log.Topic, Partition: log.Partition - 1}
+		hasGap = hasGap || log.Partition > 0 && (i == 0 || logs[i-1].TopicPartition != previous)
+	}
+	if isBrokers || hasGap {
+		note(c, "the figures cover only the partitions in %s: other brokers may have more", s.Info().Name)
+	}
 }
 
 // sum adds a partition's figure to that of a topic. A part of the sum would mislead.

@@ -36,15 +36,32 @@ func Pair(values, keys Meaning) (*Schema, error) {
 	return pair, nil
 }
 
+// Owners tells whether a subject of the topic's values, or of its keys, is known to have a schema.
+type Owners struct {
+	Values bool `json:"ofValues,omitempty"`
+	Keys   bool `json:"ofKeys,omitempty"`
+}
+
+// OwnersOf returns the owners of a result of Pair, or of one of its halves.
+func OwnersOf(s *Schema) Owners {
+	return Owners{Values: s.owners.Values, Keys: s.ForKeys().owners.Keys}
+}
+
+// SetOwners completes a result of Pair, which may be nil.
+func SetOwners(pair *Schema, o Owners) {
+	for s := pair; s != nil; s = s.Key {
+		s.owners = o
+	}
+}
+
 // OwnedPair is like Pair, for meanings whose Ownership is known.
 func OwnedPair(values, keys Meaning) (*Schema, error) {
 	pair, err := Pair(values, keys)
-	for s := pair; s != nil; s = s.Key {
-		s.OfValues = values.Err == nil && values.Ownership.IsOwn()
-		s.OfKeys = keys.Err == nil && keys.Ownership.IsOwn()
-	}
+	SetOwners(pair, Owners{Values: values.isOwn(), Keys: keys.isOwn()})
 	return pair, err
 }
+
+func (m Meaning) isOwn() bool { return m.Err == nil && m.Ownership.IsOwn() }
 
 func (m Meaning) half() *Schema {
 	if m.Err != nil {

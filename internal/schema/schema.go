@@ -43,9 +43,8 @@ type Schema struct {
 	Key *Schema `json:"-"`
 	// Foreign is set if all of its subjects were made for other data than the topic's keys.
 	Foreign bool `json:"foreignToKeys,omitempty"`
-	// OfValues and OfKeys are set if a subject of the topic's values, or of its keys, is known to have the schema.
-	OfValues bool `json:"ofValues,omitempty"`
-	OfKeys   bool `json:"ofKeys,omitempty"`
+	// owners is unexported because package fs has released this type. See OwnersOf.
+	owners Owners
 	// Unusable is set instead of the schema if the ID has one only for the keys, or only for the values. It has the reason.
 	Unusable string `json:"unusable,omitempty"`
 }
@@ -122,7 +121,8 @@ type File struct {
 	*Schema
 	// ForKeys is Schema.Key.
 	ForKeys *Schema `json:"key,omitempty"`
-	Error   string  `json:"error,omitzero"`
+	Owners
+	Error string `json:"error,omitzero"`
 	// Unavailable is set if the error matches ErrUnavailable.
 	Unavailable bool `json:"unavailable,omitzero"`
 }

@@ -11,3 +11,12 @@ func Unavailable(err error) error { return unavailable{err} }
 type unavailable struct{ error }
 
 func (e unavailable) Unwrap() []error { return []error{e.error, ErrUnavailable} }
+
+// A LookupError says why the schema for an ID is missing.
+type LookupError struct {
+	ID    ID
+	Cause error
+}
+
+func (e LookupError) Error() string { return "schema " + e.ID.String() + ": " + e.Cause.Error() }
+func (e LookupError) Unwrap() error { return e.Cause }

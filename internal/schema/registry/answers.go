@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -40,7 +39,7 @@ type answer struct {
 func newAnswer(id schema.ID, s *schema.Schema, err error) *answer {
 	a := &answer{id: id, name: id.String(), schema: s}
 	if err != nil {
-		a.err = fmt.Errorf("schema %s: %w", id, err)
+		a.err = schema.LookupError{ID: id, Cause: err}
 		a.sum = shortSum(sha256.Sum256([]byte(err.Error())))
 	} else {
 		a.sum = shortSum(s.Sum())
@@ -57,8 +56,6 @@ type answers struct {
 	last atomic.Pointer[answer] // what get has returned last
 	// subject is nil until data for the file has begun like an ID.
 	subject atomic.Pointer[latestVersion]
-	// headerChecks counts the first calls of warnOfHeader for such data.
-	headerChecks atomic.Int32
 	// missing is how many of them are errors.
 	missing     atomic.Int32
 	mostMissing int32

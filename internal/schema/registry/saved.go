@@ -76,7 +76,9 @@ func (all *answers) save() (s savedAnswers) {
 	if len(all.byID) == 0 {
 		return s
 	}
-	s.Found, s.Missing, s.Others = map[string]string{}, map[string]string{}, all.others()
+	s.Found = map[string]string{}
+	s.Missing = map[string]string{}
+	s.Others = all.others()
 	for id, a := range all.byID {
 		if a.err == nil {
 			s.Found[id.String()] = a.sum

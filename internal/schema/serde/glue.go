@@ -14,8 +14,10 @@ import (
 
 // The header of AWS Glue's serializers has its version, a byte for the compression, and the UUID of the schema's version.
 const (
-	glueVersion, gluePlain, glueZlib = 3, 0, 5
-	glueHeaderSize                   = 2 + 16
+	glueVersion    = 3
+	gluePlain      = 0
+	glueZlib       = 5
+	glueHeaderSize = 2 + 16
 )
 
 // ErrTooLarge is returned if a payload has more bytes than allowed after decompression.

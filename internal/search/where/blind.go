@@ -3,12 +3,14 @@ package where
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"klogfs/batch"
+	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
 )
 
@@ -26,6 +28,15 @@ func (in *input) warnOfBinary(r *batch.Record, raw []byte, s *shape) {
 	warning := fmt.Errorf("--where can't look into binary %ss, first seen in %s at offset %d: %s",
 		s.name, in.format.TopicPartition, r.Offset, cmp.Or(serde.Hint(raw), advice))
 	in.condition.binary.CompareAndSwap(nil, &warning)
+}
+
+// withDecodeAdvice adds advice to the error for a missing schema, because plain Avro can begin like an ID.
+func withDecodeAdvice(err error) error {
+	_, isMissing := err.(schema.LookupError) //nolint:errorlint // it is wrapped if the user has given a file already
+	if !isMissing || errors.Is(err, schema.ErrUnavailable) {
+		return err
+	}
+	return fmt.Errorf("%w; if the data has no registry's header, name its format with --decode", err)
 }
 
 // hasControls reports whether UTF-8 begins like no text, as Protobuf and Avro with small numbers do. Logs may have colors.

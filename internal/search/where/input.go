@@ -93,7 +93,7 @@ func (in *input) field(r *batch.Record, raw []byte, s *shape) (_ any, err error)
 	if in.format.Encoded(r) {
 		in.text, err = in.decode(r, s.name == "key")
 		if err != nil {
-			return nil, err
+			return nil, withDecodeAdvice(err)
 		}
 	}
 	if len(in.text) > 0 {

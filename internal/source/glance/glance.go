@@ -135,7 +135,9 @@ func (s *search) scanPart(ctx context.Context, part source.Part, only logstore.S
 		}
 		var r batch.Record
 		for more := records.Find(only.From, &r); more && r.Offset < only.To; more = records.Next(&r) {
-			s.isFound, s.offset, s.timestamp = true, r.Offset, r.Timestamp
+			s.isFound = true
+			s.offset = r.Offset
+			s.timestamp = r.Timestamp
 			if wantsFirst {
 				return nil
 			}

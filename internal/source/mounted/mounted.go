@@ -175,6 +175,7 @@ func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPar
 		return nil, errors.New(file.Error)
 	}
 	file.Key = file.ForKeys
+	schema.SetOwners(file.Schema, file.Owners)
 	return file.Schema, nil
 }
 
