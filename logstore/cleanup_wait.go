@@ -4,21 +4,23 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
 // Every backup gets older than its retention. So in a copy, the retention and compaction of each topic wait until it gets a
-// record, or until the user changes them or asks for them. Readers append to the topics of the coordinators, so those wait
+// record, or until the user tightens them or asks for them. Readers append to the topics of the coordinators, so those wait
 // until any other topic gets a record.
 
 // waitsUntil tells users what ends a wait.
-const waitsUntil = "wait until a topic gets a record, another retention or another policy, or until klogfs clean or compact"
+const waitsUntil = "wait until a topic gets a record, a shorter retention or a policy that deletes more, or until klogfs clean or compact"
 
 // beginWaits makes all topics of a new copy wait. It must be called before the marker files are replaced.
 func (s *Store) beginWaits() {
@@ -50,14 +52,25 @@ func (s *Store) afterFirstRecord(log *partition.Log) {
 	}
 }
 
-// changesCleanup reports whether the user has given another retention or policy. A key that was only left out doesn't count,
-// nor does the value that applied anyway.
-func (s *Store) changesCleanup(named, old, next map[string]string) bool {
+// tightensCleanup reports whether the user has given a retention or a policy that keeps less. A key that was only left out doesn't
+// count. Nor does a value that keeps more: that is how users protect an old backup, whose records may be older still.
+func (s *Store) tightensCleanup(named, old, next map[string]string) bool {
 	before := config.Effective(s.serverConfig(), old)
 	after := config.Effective(s.serverConfig(), next)
-	return slices.ContainsFunc([]string{topicPolicyKey, "retention.ms", "retention.bytes"}, func(key string) bool {
-		_, isNamed := named[key]
-		return isNamed && before[key].Value != after[key].Value
+	for key := range named {
+		was, is := before[key].Value, after[key].Value
+		isRetention := key == "retention.ms" || key == "retention.bytes"
+		if isRetention && properties.KeepsLess(is, was) || key == topicPolicyKey && addsPolicy(was, is) {
+			return true
+		}
+	}
+	return false
+}
+
+// addsPolicy reports whether a new cleanup.policy has delete or compact, and the old one didn't.
+func addsPolicy(old, next string) bool {
+	return slices.ContainsFunc([]string{"delete", "compact"}, func(policy string) bool {
+		return strings.Contains(next, policy) && !strings.Contains(old, policy)
 	})
 }
 

@@ -90,7 +90,7 @@ func TestCopyWaitsForRecords(t *testing.T) {
 	awaitCompaction(keyed)
 }
 
-// Another retention or policy ends the wait of its topic, also after a kill. Other changes don't, nor does a key that is left out.
+// A retention or policy that keeps less ends the wait of its topic, also after a kill. Other changes don't, nor does a key that is left out.
 func TestSettingsEndWait(t *testing.T) {
 	type settings = map[string]string
 	for name, c := range map[string]struct {
@@ -105,6 +105,9 @@ func TestSettingsEndWait(t *testing.T) {
 		"a replaced retention":  {change: settings{"cleanup.policy": "compact", "retention.ms": "1"}, replaces: true, ends: true},
 		"the same policy":       {change: settings{"cleanup.policy": "compact"}},
 		"the defaults":          {change: settings{"retention.ms": "604800000", "retention.bytes": "-1"}},
+		"a longer retention":    {change: settings{"retention.ms": "2592000000"}},
+		"no retention":          {change: settings{"retention.ms": "-1"}},
+		"no policy":             {change: settings{"cleanup.policy": " "}},
 		"another key":           {change: settings{"flush.ms": "1"}},
 		"a policy that is left": {change: settings{"flush.ms": "1"}, replaces: true},
 	} {

@@ -71,7 +71,7 @@ func (s *Store) EffectiveConfig(topic string) (map[string]config.Value, error) {
 func (s *Store) TopicDefaults() config.Server { return maps.Clone(s.serverConfig()) }
 
 // AlterTopic replaces the configuration that was set for a topic and makes it durable. The new
-// configuration applies to later appends. Giving another retention or policy ends Topic.CleanupWaits.
+// configuration applies to later appends. A retention or policy that keeps less ends Topic.CleanupWaits.
 // AlterTopic returns ErrUnknownTopic, ErrInvalidConfig, ErrReadOnly or an error of the disk. After an error, the configuration is unchanged.
 func (s *Store) AlterTopic(name string, settings map[string]string) error {
 	if err := config.ValidateTopic(settings); err != nil {
@@ -114,7 +114,7 @@ func (s *Store) alterTopic(name string, named map[string]string, change func(map
 	old := record.Config
 	record.Config = change(old)
 	keepRememberedPolicy(&record, named, old)
-	endsWait := record.CleanupWaits && s.changesCleanup(named, old, record.Config)
+	endsWait := record.CleanupWaits && s.tightensCleanup(named, old, record.Config)
 	if endsWait {
 		record.CleanupWaits = false
 	}

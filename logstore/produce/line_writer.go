@@ -16,6 +16,7 @@ import (
 //     newline. The error is a *LostLines. Later lines are stored.
 //   - A write that repeats the failed one takes its place, and stores no line twice. Lines that keep being refused are left
 //     out of it, once it has grown, or if it has at least 4 KiB. Otherwise the caller could never empty its buffer.
+//   - Once the cause of a failure has passed, at most two more writes fail, and a logger loses at most one good line.
 //
 // It is not safe for concurrent use.
 type LineWriter struct {
