@@ -103,19 +103,26 @@ func (c *Client) explainNetwork(err error) *failure {
 	_, unsent := errors.AsType[*smithy.OperationError](err)
 	unsent = unsent && !errors.As(err, new(*smithyhttp.RequestSendError)) && !errors.As(err, new(*smithyhttp.ResponseError))
 	text := c.quote(cause.Error())
+	service := c.service()
+	if proxied, ok := errors.AsType[*proxyError](err); ok {
+		if f := c.explainProxy(proxied, text); f != nil {
+			return f
+		}
+		service += " through the proxy " + c.quote(proxied.host)
+	}
 	switch {
 	case unsent:
 		return &failure{text: text + ": check AWS_REGION and the other AWS settings"}
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return &failure{text: fmt.Sprintf("can't trust %s: %s: check %s, or set AWS_CA_BUNDLE to the certificate of its CA", c.service(), text, setting)}
+		return &failure{text: fmt.Sprintf("can't trust %s: %s: check %s, or set AWS_CA_BUNDLE to the certificate of its CA", service, text, setting)}
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return &failure{text: c.service() + " doesn't speak TLS: check the port, or write http:// in AWS_ENDPOINT_URL"}
+		return &failure{text: service + " doesn't speak TLS: check the port, or write http:// in AWS_ENDPOINT_URL"}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		text = "the connection was closed"
 	case errors.As(err, new(*net.DNSError)):
 		text = "can't look up its name: " + text
 	}
-	return &failure{kind: objects.ErrUnavailable, text: fmt.Sprintf("%s: %s: check the service, the network and %s", c.service(), text, setting)}
+	return &failure{kind: objects.ErrUnavailable, text: fmt.Sprintf("%s: %s: check the service, the network and %s", service, text, setting)}
 }
 
 // answer is a refusal of the service.

@@ -40,6 +40,7 @@ func newTransport(client aws.HTTPClient) *transport {
 	next.MaxIdleConns = connections
 	next.MaxIdleConnsPerHost = connections
 	next.DisableCompression = true
+	next.OnProxyConnectResponse = checkTunnel
 	// With HTTP/2, all requests would share one connection, and its stalls.
 	next.Protocols = new(http.Protocols)
 	next.Protocols.SetHTTP1(true)
@@ -61,7 +62,7 @@ func (t *transport) Do(request *http.Request) (*http.Response, error) {
 		request.Body = &watchedBody{ReadCloser: request.Body, progress: progress, end: func() {}}
 	}
 	sent := time.Now()
-	response, err := t.next.RoundTrip(request)
+	response, err := t.roundTrip(request)
 	if err != nil {
 		end()
 		return nil, err
