@@ -17,7 +17,8 @@ type Wait struct {
 	OnlyRecords bool
 	// NewSettings also waits until the mirror has read the settings and ACLs again, which it does about every 15 seconds.
 	NewSettings bool
-	// MostLag, unless it is 0, gives up on a mirror that is further behind. UnlessProblems gives up on one that has problems.
+	// MostLag, unless it is 0, gives up on a mirror that is further behind, or whose cluster is unreachable.
+	// UnlessProblems gives up on one that has problems.
 	MostLag        time.Duration
 	UnlessProblems bool
 	// Waiting, if set, is called before the first pause. Its result is called after the last one.
@@ -65,7 +66,8 @@ func (w *Wait) isReached(s *status.Status) bool {
 }
 
 func (w *Wait) isHopeless(s *status.Status) bool {
-	return w.MostLag > 0 && s.Duration() > w.MostLag || w.UnlessProblems && len(s.Problems) > 0
+	isFarBehind := s.Duration() > w.MostLag || s.Outage != nil
+	return w.MostLag > 0 && isFarBehind || w.UnlessProblems && len(s.Problems) > 0
 }
 
 // RecordsUpTo returns the last time at which the partitions that are being copied had all records, by the lag of a status that

@@ -25,6 +25,9 @@ import (
 // errNotGood is returned when check has found a backup old, incomplete or different, and has printed why.
 var errNotGood = errors.New("the backup is not good")
 
+// errOutage has the exit code of errNotGood. On the day that a cluster is lost, it must not sound as if the backup were bad.
+var errOutage = errors.New("the backup has no damage, but ends where its cluster became unreachable")
+
 func verdictFlags() []cli.Flag {
 	return append(group("Judge a backup",
 		&cli.StringFlag{Name: "max-age", Usage: "fail if the backup is older than `DURATION`, such as 26h or 2d"},
@@ -230,6 +233,9 @@ func printVerdictJSON(w io.Writer, v *verdict.Verdict, good bool) error {
 func verdictError(r reached) error {
 	if r.err != nil {
 		return hint(r.err)
+	}
+	if r.EndsWithOutage() {
+		return errOutage
 	}
 	var reasons []string
 	for _, reason := range []struct {

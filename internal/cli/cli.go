@@ -116,7 +116,7 @@ func exitCode(err error, command string, stderr io.Writer) int {
 	if errors.Is(err, dump.ErrDamaged) || errors.Is(err, errDamaged) {
 		return exitDamaged
 	}
-	if errors.Is(err, errNotGood) {
+	if errors.Is(err, errNotGood) || errors.Is(err, errOutage) {
 		return exitNotGood
 	}
 	return exitFailed

@@ -154,11 +154,13 @@ func restoreIntoDirectories(ctx context.Context, c *cli.Context, opts restore.Op
 		err = printRestoredJSON(c, &opts, report)
 	case opts.DryRun:
 		err = printDirectoryPlan(c.App.Writer, &opts, report)
-	default:
+	case !isTerminal(c.App.Writer): // on a terminal, it would hide the result, and the steps name its file
 		_, err = io.WriteString(c.App.Writer, report.RetentionScript)
 	}
 	if opts.DryRun {
+		printTimes(stderr, report)
 		printAtUntil(stderr, report, opts.Until, cutsWholeBatches)
+		printTorn(stderr, report)
 		printDefaults(stderr, report)
 		noteDryRun(c)
 		return cmp.Or(err, plannedDamage(report))

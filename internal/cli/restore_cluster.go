@@ -118,6 +118,9 @@ func runRestoreRound(
 	if err == nil && running.Final {
 		printMoved(progressLineOf(c), report)
 	}
+	if replacesCluster(&opts, report, journal) {
+		printBackUp(progressLineOf(c), clusterArguments(c))
+	}
 	return err
 }
 

@@ -30,8 +30,18 @@ func printRound(c *cli.Context, r *restore.RunningReport, journal *replay.Journa
 		err = printRestorePlan(c.App.Writer, r.Report)
 	}
 	printIfNothingToSend(stderr, r.Report)
+	if r.Move == nil {
+		printTimes(stderr, &r.Backup)
+	}
 	printAtUntil(stderr, &r.Backup, journal.Until, "")
+	printTorn(stderr, &r.Backup)
 	return err
+}
+
+// replacesCluster reports whether a restore has sent all topics of a mirror to another cluster than the mirror's.
+func replacesCluster(opts *restore.Options, r *restore.RunningReport, journal *replay.Journal) bool {
+	isOther := r.Backup.OldClusterID != "" && r.Backup.OldClusterID != journal.ClusterID
+	return isOther && r.Move == nil && len(opts.Topics.Include) == 0
 }
 
 // noteEarlierTimes says if --since or --until means another time than now, because a restore keeps the times of its first run.
@@ -128,10 +138,7 @@ func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, argument
 		printLine(w, "klogfs: left out the records after %s", zonedTime(*until))
 	}
 	printAtUntil(w, &r.Backup, until, "")
-	if r.Backup.Aborts > 0 {
-		printLine(w, "klogfs: left out %s",
-			usertext.Count(r.Backup.Aborts, "transaction that was open in a partition", "transactions that were open in a partition"))
-	}
+	printAborts(w, &r.Backup)
 	printPassed(w, r)
 	printTorn(w, &r.Backup)
 	printLine(w, "klogfs: the table of old and new offsets is in %s", usertext.ShellPath(r.OffsetsFile))

@@ -56,6 +56,8 @@ func printMove(w io.Writer, r *restore.RunningReport) {
 	m := r.Move
 	when := fmt.Sprintf("%s, %v ago", m.Time.Format(time.RFC3339), max(time.Since(m.Time), 0).Round(time.Second))
 	switch {
+	case r.Backup.Outage != "":
+		printLine(w, "klogfs: %s", r.Backup.Outage)
 	case m.Time.IsZero():
 		printLine(w, "klogfs: the age of the backup is unknown")
 	case m.IsMirror:

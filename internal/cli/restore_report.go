@@ -81,10 +81,10 @@ func printRestored(w io.Writer, r *restore.Report, until *int64, took time.Durat
 		printLine(w, "klogfs: left out %s that the mirror has copied during the restore, to keep transactions whole", cut)
 	}
 	printAtUntil(w, r, until, cutsWholeBatches)
-	if r.Aborts+r.Commits > 0 {
-		printLine(w, "klogfs: ended open transactions with %s and %s",
-			usertext.Count(r.Aborts, "abort marker", "abort markers"), usertext.Count(r.Commits, "commit marker", "commit markers"))
+	if r.Commits > 0 {
+		printLine(w, "klogfs: added the missing commit markers in %s", usertext.Count(r.Commits, "partition", "partitions"))
 	}
+	printAborts(w, r)
 	printTorn(w, r)
 }
 
@@ -93,20 +93,32 @@ func printTimes(w io.Writer, r *restore.Report) {
 	if !r.Newest.IsZero() {
 		printLine(w, "klogfs: the newest record is from %s", r.Newest.Format(time.RFC3339))
 	}
-	if !r.Complete.IsZero() {
+	if r.Outage != "" {
+		printLine(w, "klogfs: %s", r.Outage)
+	} else if !r.Complete.IsZero() {
 		printLine(w, "klogfs: the mirror was last up to date at %s", r.Complete.Format(time.RFC3339))
 	}
 }
 
-func printTorn(w io.Writer, r *restore.Report) {
-	if r.MayBeTorn {
-		printLine(w, "klogfs: a transaction that was being committed when the backup ended may be committed in some partitions only; "+
-			"an earlier --until avoids that")
+func printAborts(w io.Writer, r *restore.Report) {
+	if r.Aborts > 0 {
+		printLine(w, "klogfs: left out the uncommitted records of open transactions in %s", usertext.Count(r.Aborts, "partition", "partitions"))
 	}
 }
 
-// printNextSteps says how to start the brokers.
+func printTorn(w io.Writer, r *restore.Report) {
+	const torn = "a transaction is open at the backup's end, and may be committed in some partitions only"
+	switch {
+	case !r.WholeUntil.IsZero():
+		printLine(w, "klogfs: %s; to avoid that, restore with --until %s", torn, zonedTime(r.WholeUntil.UnixMilli()))
+	case r.MayBeTorn:
+		printLine(w, "klogfs: %s; to avoid that, give --until a time before it began", torn)
+	}
+}
+
+// printNextSteps says how to start the brokers, and what to do then.
 func printNextSteps(w io.Writer, opts *restore.Options, r *restore.Report) {
+	printLine(w, "klogfs: next steps:")
 	first := opts.Brokers[0].Dir
 	if info := (syscall.Stat_t{}); syscall.Stat(first, &info) == nil && info.Uid == 0 {
 		printLine(w, "klogfs: the files belong to root: give them to the user who runs Kafka, with chown -R")
@@ -120,6 +132,14 @@ func printNextSteps(w io.Writer, opts *restore.Options, r *restore.Report) {
 	printDefaults(w, r)
 	printLine(w, "klogfs: retention is off; when the consumers have caught up, run: sh %s --bootstrap-server HOST:PORT",
 		usertext.ShellPath(filepath.Join(first, r.RetentionFile)))
+	if !opts.Existing {
+		printBackUp(w, "kafka://HOST:PORT")
+	}
+}
+
+// printBackUp prints the last step after a cluster was replaced. The old backup belongs to the old cluster.
+func printBackUp(w io.Writer, clusterArguments string) {
+	printLine(w, "klogfs: back up the new cluster to a new directory or prefix: klogfs mirror %s NEW_BACKUP", clusterArguments)
 }
 
 func printDefaults(w io.Writer, r *restore.Report) {

@@ -18,13 +18,16 @@ var ErrFull = errors.New("the disk is full: the mirror waits, and goes on when t
 // problem is an error that some partitions, topics or tasks have in common.
 type problem struct {
 	err error
-	// names has all of them, and first is the least of these.
+	// names has all of them, and first is the least of these. It is empty for a problem of the whole mirror.
 	names []string
 	first string
 }
 
 // Error returns the message with what it concerns.
 func (p *problem) Error() string {
+	if p.first == "" {
+		return p.err.Error()
+	}
 	if len(p.names) > 1 {
 		return fmt.Sprintf("%s and %d more: %v", p.first, len(p.names)-1, p.err)
 	}
@@ -82,6 +85,12 @@ func (f *failures) set(task string, err error) {
 	} else {
 		f.byTask.Store(task, err)
 	}
+}
+
+func (f *failures) get(task string) error {
+	value, _ := f.byTask.Load(task)
+	err, _ := value.(error)
+	return err
 }
 
 func (f *failures) addTo(ps problems) {

@@ -34,6 +34,8 @@ type survey struct {
 	silent problems
 	// unsaved is the problem with the settings of topics. It holds up no records, so it isn't in problems.
 	unsaved error
+	// outage is nil while a broker answers.
+	outage *outageError
 	// complete is a time before which the logs have all records, or zero if this run doesn't know one.
 	complete time.Time
 	begun    time.Time
@@ -95,6 +97,10 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	}
 	if s.waiting+s.blocked > 0 {
 		s.complete = time.Time{}
+	}
+	s.outage = m.findOutage(set)
+	if s.outage != nil {
+		s.outage.mergeInto(s.problems)
 	}
 	return s
 }
@@ -266,6 +272,9 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 	sum.DeletedEarlyOffsets = m.early.dropped.Load()
 	s := m.survey(partitions)
 	sum.Lag = s.lag
+	if s.outage != nil {
+		sum.Outage = &s.outage.Outage
+	}
 	for _, p := range s.problems.sorted() {
 		sum.Problems = append(sum.Problems, p.Error())
 	}

@@ -61,8 +61,10 @@ func (t *topic) oldValue(key string) (string, bool) {
 
 // warnOfUnseenDefaults is for brokers that don't run, whose defaults may keep less than the old ones. Retention's script sets the
 // old retention. The other keys stay with the brokers: their defaults may as well be higher, and applications may need that.
+// It asks for no value that Kafka has by default.
 func (b *input) warnOfUnseenDefaults(warn func(string)) {
 	var inheriting, needed, unknown, unknownKeys []string
+	defaults := config.Effective(nil, nil)
 	for name, t := range b.topics {
 		for _, key := range properties.KeepingKeys {
 			_, isSet := t.config[key]
@@ -72,14 +74,13 @@ func (b *input) warnOfUnseenDefaults(warn func(string)) {
 			case !known:
 				unknown = append(unknown, name)
 				unknownKeys = append(unknownKeys, key)
-			case !slices.Contains(retentionKeys, key) && value != "0":
+			case !slices.Contains(retentionKeys, key) && properties.KeepsLess(defaults[key].Value, value):
 				inheriting = append(inheriting, name)
 				needed = append(needed, config.ServerKeyFor(key)+"="+value)
 			}
 		}
 	}
-	warnOf(warn, inheriting, "can't see the defaults of the new brokers: the script for retention sets the old values, "+
-		"but for %s the brokers need at least "+usertext.Summary(needed))
+	warnOf(warn, inheriting, "for %s the brokers need at least "+usertext.Summary(needed)+", as the old ones had")
 	warnOf(warn, unknown, "the backup doesn't tell which "+usertext.Summary(unknownKeys)+" the old brokers gave to %s: "+
 		"check that the defaults of the new brokers keep as much")
 }

@@ -26,7 +26,12 @@ func stoppedBroker(t *testing.T, config ...string) restore.Options {
 	records := []coordinator.MetadataRecord{&coordinator.TopicRecord{Name: "a", TopicID: id}, &coordinator.PartitionRecord{TopicID: id, PartitionID: 1}}
 	for _, setting := range config {
 		key, value, _ := strings.Cut(setting, "=")
-		records = append(records, &coordinator.ConfigRecord{ResourceType: coordinator.TopicResource, ResourceName: "a", Name: key, Value: &value})
+		record := &coordinator.ConfigRecord{ResourceType: coordinator.TopicResource, ResourceName: "a", Name: key, Value: &value}
+		if key == "message.max.bytes" { // a default of all brokers
+			record.ResourceType = coordinator.BrokerResource
+			record.ResourceName = ""
+		}
+		records = append(records, record)
 	}
 	var values []string
 	for _, r := range records {

@@ -32,6 +32,8 @@ type moment struct {
 	ends map[layout.TopicPartition]int64
 	// complete is the time up to which a mirror has everything. It is zero if that is unknown.
 	complete time.Time
+	// outage and clusterID are Report.Outage and Report.OldClusterID.
+	outage, clusterID string
 	// committing returns the time by which all markers were written of each producer's last commit before until.
 	committing func() (map[int64]int64, error)
 }
@@ -52,10 +54,12 @@ func (b *input) chooseMoment(ctx context.Context, opts Options) (err error) {
 		return nil
 	}
 	s := b.mirrorStatus()
-	if _, copied := s.Partitions[layout.TransactionsTopic+"-0"]; copied && s.Running {
+	if _, copied := s.Partitions[layout.TransactionsTopic+"-0"]; copied && s.Running && s.Outage == nil {
 		err = b.takeMoment(func() (bool, error) { return b.awaitNewerLogs(ctx, opts) })
 		s = b.mirrorStatus()
 	}
+	b.clusterID = s.ClusterID
+	b.outage = status.OutageText(&s.Summary)
 	b.warnOfLag(s)
 	if !s.Updated.IsZero() {
 		b.complete = backup.RecordsUpTo(s)
@@ -134,8 +138,9 @@ func (b *input) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 	done := opts.showWaiting()
 	defer done()
 	wait := backup.Wait{Until: time.Now(), OnlyRecords: true, MostLag: 10 * time.Second}
-	_, upToDate, err := b.medium.AwaitMirror(ctx, opts.Backup[0], wait)
-	if err == nil && !upToDate {
+	last, upToDate, err := b.medium.AwaitMirror(ctx, opts.Backup[0], wait)
+	isExplained := last != nil && last.Outage != nil
+	if err == nil && !upToDate && !isExplained {
 		b.warn("the mirror doesn't catch up, so it is restored as it is")
 	}
 	return upToDate, err
@@ -149,14 +154,15 @@ func (o *Options) showWaiting() (done func()) {
 
 // warnOfLag says if a mirror is known to lack records of its cluster.
 func (b *input) warnOfLag(s *status.Status) {
-	if s.Records > 0 && !s.Running {
+	isCopying := s.Running && s.Outage == nil // otherwise the lag in seconds grows without any new record
+	if s.Records > 0 && !isCopying {
 		b.warn(fmt.Sprintf("the mirror was %d records behind its cluster at %s", s.Records, s.Updated.Format(time.RFC3339)))
 	}
-	if s.Seconds > 1 && s.Running {
+	if s.Seconds > 1 && isCopying {
 		b.warn(fmt.Sprintf("the mirror is %v behind its cluster", s.Duration()))
 	}
-	if len(s.Problems) > 0 {
-		b.warn("status of the mirror: " + strings.Join(s.Problems, "; "))
+	if problems := status.OtherProblems(&s.Summary); len(problems) > 0 {
+		b.warn("status of the mirror: " + strings.Join(problems, "; "))
 	}
 }
 
@@ -257,10 +263,22 @@ func (m *moment) decided(producer, timestamp int64) (bool, error) {
 	return timestamp <= completed[producer], err // a later marker is that of the producer's next transaction
 }
 
+// forMarkers is how long a coordinator is given to write the markers of a commit.
+const forMarkers = time.Second
+
 // isWhole reports whether the backup is known to have the end of each transaction that was decided at the moment.
 func (m *moment) isWhole() bool {
-	const forMarkers = time.Second
 	return m.ends != nil || m.until != nil && *m.until < m.complete.Add(-forMarkers).UnixMilli()
+}
+
+// wholeUntil returns the latest time for Options.Until that gives whole transactions, or zero if none is known. Only a mirror
+// knows a time up to which all logs are complete. Without __transaction_state, any cut can fall between the markers of a commit.
+func (b *input) wholeUntil() time.Time {
+	if b.complete.IsZero() || len(b.transactionLogs()) == 0 {
+		return time.Time{}
+	}
+	const rounding = 100 * time.Millisecond // of the mirror's lag, from which each run computes complete
+	return b.complete.Add(-forMarkers - 2*rounding).Truncate(rounding)
 }
 
 // findAtUntil sets Report.AtUntil.

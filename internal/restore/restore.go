@@ -117,13 +117,19 @@ type Report struct {
 	EarlierState time.Time // as in Options
 	// CutOffsets is the number of offsets after Options.Until, or after the moment that was taken of a running mirror.
 	CutOffsets int64
-	// Aborts and Commits count the markers that have ended open transactions. MayBeTorn is set if one of the aborted
-	// transactions may be committed in other partitions.
+	// Aborts and Commits count the partitions in which open transactions were aborted, and committed.
 	Aborts, Commits int
-	MayBeTorn       bool
+	// MayBeTorn is set if one of the aborted transactions may be committed in other partitions. WholeUntil is then the latest time
+	// for Options.Until that avoids this, or zero if none is known.
+	MayBeTorn  bool
+	WholeUntil time.Time
 	// Newest is the newest timestamp of the restored records, and Complete the time up to which a mirror has everything of
 	// its cluster. Both may be zero.
 	Newest, Complete time.Time
+	// Outage says since when a mirror's cluster has been unreachable, and up to when the backup is complete. It may be empty.
+	Outage string
+	// OldClusterID is the ID of a mirror's cluster.
+	OldClusterID string
 	// Release is the oldest release of Kafka that starts on a new cluster's directories, such as 4.0.
 	Release string
 	// Defaults has warnings about the settings that the topics get from the new brokers.
@@ -313,8 +319,12 @@ func (r *restore) summarize(parts []*part) {
 	var lost, doubtful, deleted []string
 	for _, p := range parts {
 		ended := p.written.Ended
-		r.report.Aborts += ended[logcopy.Aborted] + ended[logcopy.Torn] + ended[logcopy.Unknown]
-		r.report.Commits += ended[logcopy.Committed]
+		if ended[logcopy.Aborted]+ended[logcopy.Torn]+ended[logcopy.Unknown] > 0 {
+			r.report.Aborts++
+		}
+		if ended[logcopy.Committed] > 0 {
+			r.report.Commits++
+		}
 		r.report.MayBeTorn = r.report.MayBeTorn || ended[logcopy.Unknown] > 0 && !r.isWhole()
 		if newest := time.UnixMilli(p.written.Timestamp); p.written.Timestamp > 0 && newest.After(r.report.Newest) {
 			r.report.Newest = newest
@@ -329,7 +339,12 @@ func (r *restore) summarize(parts []*part) {
 			deleted = append(deleted, fmt.Sprintf("%s before offset %d", p, p.written.Deleted))
 		}
 	}
+	if r.report.MayBeTorn {
+		r.report.WholeUntil = r.wholeUntil()
+	}
 	r.report.Complete = r.complete
+	r.report.Outage = r.outage
+	r.report.OldClusterID = r.clusterID
 	warnOf(r.Warn, lost, "these offsets are lost: %s")
 	warnOf(r.Warn, doubtful, "can't tell whether the logs are complete: a segment is missing, unless the cleaner has removed the offsets %s")
 	warnOf(r.Warn, deleted, "restoring records that the leader epochs don't cover: %s: either they were deleted just before the backup, or the epochs were once lost")

@@ -121,8 +121,9 @@ func TestDifferencesStayListed(t *testing.T) {
 func TestDefaultsOfDisks(t *testing.T) {
 	t.Parallel()
 	r := run(t, counted(t, 3, nil).closed(), restore.Options{})
-	r.messages = fmt.Sprint(r.Defaults)
-	r.says("for a the brokers need at least message.max.bytes=1048588")
+	if len(r.Defaults) > 0 {
+		t.Errorf("the restore asks for Kafka's own defaults: %q", r.Defaults)
+	}
 	fileHas(t, r.dir+"/enable-retention.sh", `"$topic" --add-config retention.ms=604800000`+"\n")
 
 	disk := stoppedBroker(t, "retention.bytes=-1").Brokers[0].Dir
@@ -132,6 +133,10 @@ func TestDefaultsOfDisks(t *testing.T) {
 	r.says("doesn't tell which max.message.bytes, retention.ms the old brokers gave to a")
 	o := newServer(t).restore(disk, attempt{Options: opts})
 	o.hasItems("settings", "unseen a: the backup doesn't tell the old max.message.bytes, retention.ms")
+
+	r = run(t, stoppedBroker(t, "message.max.bytes=9000000").Brokers[0].Dir, opts)
+	r.messages = fmt.Sprint(r.Defaults)
+	r.says("for a the brokers need at least message.max.bytes=9000000")
 }
 
 func TestMorePartitionsAreListedOnce(t *testing.T) {

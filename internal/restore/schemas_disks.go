@@ -75,13 +75,3 @@ func (r *restore) sampleIDs(ctx context.Context, p *part) {
 	_, _ = p.log.Select(ctx, logcopy.Survey{Decided: r.decided, Earlier: &extent, Progress: func(int64) {}, Observer: uses})
 	p.hasUnknownIDs = uses.HasUnknownIDs()
 }
-
-// sampleWithoutCopy gives the warning of copyLogs in a dry run.
-func (r *restore) sampleWithoutCopy(ctx context.Context) error {
-	err := r.each(ctx, r.inReadingOrder(r.copied()), func(ctx context.Context, p *part) error {
-		r.sampleIDs(ctx, p)
-		return nil
-	})
-	r.warnOfUnknownIDs()
-	return err
-}

@@ -117,7 +117,7 @@ func TestHistories(t *testing.T) {
 		if rapid.Bool().Draw(rt, "stopped") {
 			h.closed()
 		}
-		restored := run(t, h.dir, opts).open()
+		restored := runAsPlanned(t, h.dir, opts).open()
 		defer teststore.Close(t, restored)
 		defer h.closed()
 		for partition, start := range starts {
@@ -154,7 +154,7 @@ func TestCutWithinCommitted(t *testing.T) {
 	s.value("a-1", 2, 7, "second")
 	s.marker("a-0", 3, 7, batch.ControlCommit)
 	s.marker("a-1", 3, 7, batch.ControlCommit)
-	r := run(t, s.closed(), restore.Options{Until: new(int64(50))})
+	r := runAsPlanned(t, s.closed(), restore.Options{Until: new(int64(50))})
 	r.says("committed before --until is missing in a-1, a-2, a-3:")
 	if restored := r.open(); values(t, restored, "a-0") != "first" || values(t, restored, "a-1") != "" || r.Commits != 2 {
 		t.Errorf("the values are %q and %q", values(t, restored, "a-0"), values(t, restored, "a-1"))

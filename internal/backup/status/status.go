@@ -66,6 +66,8 @@ type Summary struct {
 	TombstonesInDoubt []string `json:"tombstonesInDoubt,omitempty"`
 	// Problems has what keeps the mirror from copying.
 	Problems []string `json:"problems"`
+	// Outage is set if no broker answers. The first of Problems then describes it. Releases before 0.4.0 don't write it.
+	Outage *Outage `json:"outage,omitempty"`
 	// Pending has the changes that will remove records, unless they are undone. They are no problems.
 	Pending []Change `json:"pending,omitempty"`
 	// Quotas has those that brokers have enforced since the start. They slow the mirror down, but are no problems.

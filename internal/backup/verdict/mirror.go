@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"time"
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
@@ -66,7 +67,10 @@ func whyAgeless(m *backup.Mirror) string {
 // reportStatus adds the problems of the last run, and what it was told to do without.
 func (b *examined) reportStatus(v *Verdict) {
 	s := b.Mirror.Status
-	for _, problem := range s.Problems {
+	if s.Outage != nil {
+		v.add(outageProblem(&s.Summary))
+	}
+	for _, problem := range status.OtherProblems(&s.Summary) {
 		v.incomplete("", "status", "%s", problem)
 	}
 	for _, c := range status.Summarize(s.Pending) {
@@ -89,6 +93,14 @@ func (b *examined) reportStatus(v *Verdict) {
 	if s.Selection == nil && unset != nil { // later releases have that among their problems
 		v.incomplete("", "settings", "the mirror has never read the settings of %s: allow DescribeConfigs on them", usertext.Summary(unset))
 	}
+}
+
+// outageProblem returns the problem of a mirror whose cluster is unreachable.
+func outageProblem(s *status.Summary) Problem {
+	const toSync = time.Minute // UpToDate waits for a sync, or for the commit to a bucket
+	wasCurrent := s.Records == 0 && s.Outage.Since.Sub(s.UpToDate) < toSync
+	isShort := time.Since(s.Outage.Since) < leastToFollow
+	return Problem{Kind: Incomplete, Text: status.OutageText(s), key: "status", mayPass: isShort, isOutage: wasCurrent}
 }
 
 // groupsAheadOf returns the groups with an offset beyond the end of a log of some topics, whose names must be sorted.

@@ -33,12 +33,17 @@ type Problem struct {
 	key string
 	// mayPass is set if a process that writes to the backup may be about to mend it.
 	mayPass bool
+	// isOutage is set if the backup lacks only what its cluster may have got since it became unreachable.
+	isOutage bool
 }
 
 func (p Problem) canPass() bool { return p.mayPass }
 
 // String returns the problem as one line.
 func (p Problem) String() string {
+	if p.isOutage {
+		return usertext.Escape(p.Text)
+	}
 	if p.Subject == "" {
 		return usertext.Escape(fmt.Sprintf("%s: %s", p.Kind, p.Text))
 	}
@@ -55,6 +60,14 @@ type findings struct {
 // Has reports whether there is a problem of a kind.
 func (f *findings) Has(kind ProblemKind) bool {
 	return slices.ContainsFunc(f.Problems, func(p Problem) bool { return p.Kind == kind })
+}
+
+// EndsWithOutage reports whether an unreachable cluster is the only problem, apart from what follows from it: the backup
+// gets old, and can't be compared.
+func (f *findings) EndsWithOutage() bool {
+	isOutage := func(p Problem) bool { return p.isOutage }
+	isOther := func(p Problem) bool { return !p.isOutage && p.Kind != Old && p.Kind != NotCompared }
+	return slices.ContainsFunc(f.Problems, isOutage) && !slices.ContainsFunc(f.Problems, isOther)
 }
 
 func (f *findings) add(p Problem) { f.Problems = append(f.Problems, p) }
