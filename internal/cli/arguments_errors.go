@@ -9,10 +9,23 @@ import (
 	"github.com/xrash/smetrics"
 )
 
+// commandsByTask has the right command for the words that other tools use for a task.
+var commandsByTask = map[string]string{
+	"consume": "cat SOURCE TOPIC",
+	"tail":    "cat --tail 10 --follow SOURCE TOPIC",
+	"grep":    "cat --grep REGEXP SOURCE TOPIC",
+	"ls":      "topic list SOURCE",
+	"lag":     "groups describe SOURCE GROUP",
+	"backup":  "mirror kafka://HOST:PORT BACKUP",
+}
+
 // unknownCommand returns the error for a line whose first argument should be a command.
 func (l commandLine) unknownCommand() error {
 	name, names := l.arguments[0], commandNames(l.command)
 	full := strings.Join(append(l.path, name), " ")
+	if right := commandsByTask[full]; right != "" {
+		return usage("unknown command %q: use klogfs %s", full, right)
+	}
 	if near := nearest(name, names); near != "" {
 		return usage("unknown command %q: did you mean %s?", full, strings.Join(append(l.path, near), " "))
 	}

@@ -161,6 +161,12 @@ func TestWrongCommandLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"frob -x":                          `unknown command "frob" (see klogfs --help)`,
 		"moutn a b":                        `unknown command "moutn": did you mean mount? (see klogfs --help)`,
+		"consume x":                        `unknown command "consume": use klogfs cat SOURCE TOPIC (see klogfs --help)`,
+		"tail -f x":                        `unknown command "tail": use klogfs cat --tail 10 --follow SOURCE TOPIC (see klogfs --help)`,
+		"grep":                             `unknown command "grep": use klogfs cat --grep REGEXP SOURCE TOPIC (see klogfs --help)`,
+		"ls":                               `unknown command "ls": use klogfs topic list SOURCE (see klogfs --help)`,
+		"lag":                              `unknown command "lag": use klogfs groups describe SOURCE GROUP (see klogfs --help)`,
+		"help backup":                      `unknown command "backup": use klogfs mirror kafka://HOST:PORT BACKUP (see klogfs --help)`,
 		"topics list":                      `unknown command "topics": did you mean topic? (see klogfs --help)`,
 		"topic decsribe":                   `unknown command "topic decsribe": did you mean topic describe? (see klogfs topic --help)`,
 		"topic frob":                       `unknown command "topic frob": use create, list, describe, alter or delete (see klogfs topic --help)`,

@@ -38,7 +38,7 @@ func bucketFlags() []cli.Flag {
 }
 
 func trustFlag() cli.Flag {
-	return boolFlag("trust-state-times", "let --as-of ignore upload times, as a copy needs")
+	return boolFlag("trust-state-times", "use the times within the states for --as-of, as a copied bucket needs")
 }
 
 // refuseBucketFlags returns an error if one of bucketFlags is given. It is for other sources.

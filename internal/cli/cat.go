@@ -37,7 +37,7 @@ as for grep -E.`,
 			group("Reading",
 				isolationFlag(),
 				onCorruptFlag(),
-				&cli.StringFlag{Name: "grace", DefaultText: "no limit", Usage: "times are at most `DURATION` out of order"},
+				&cli.StringFlag{Name: "grace", DefaultText: "no limit", Usage: "read less, by assuming that timestamps are at most `DURATION` out of order"},
 				&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "sort at most `BYTES` in memory"},
 				decodeMemoryFlag(),
 			),
@@ -83,8 +83,8 @@ func catOutputFlags() []cli.Flag {
 		jsonlFlag(),
 		&cli.StringFlag{Name: "printf", Usage: "print `FORMAT` for each record, as kcat -f does: '%k %s\\n'"},
 		boolFlag("count", "print only the number of selected records", "c"),
-		&cli.StringFlag{Name: "color", Value: "auto", Usage: "`WHEN` to highlight: auto, always or never"},
-		&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "`WHEN` to show time, partition and offset"},
+		&cli.StringFlag{Name: "color", Value: "auto", Usage: "`WHEN`: highlight matches: always, never, or auto on a terminal"},
+		&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "`WHEN`: begin lines with time, partition and offset: always, never, or auto on a terminal"},
 	)
 }
 

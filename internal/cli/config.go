@@ -15,7 +15,7 @@ import (
 
 func configFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "c", Usage: "set a server property: `KEY=VALUE`", Aliases: []string{"property"}},
+		&cli.StringSliceFlag{Name: "c", Usage: "set a server property, such as num.partitions=3: `KEY=VALUE`", Aliases: []string{"property"}},
 		&cli.StringFlag{Name: "config", Usage: "read server properties from `FILE`"},
 	}
 }

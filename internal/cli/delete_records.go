@@ -32,7 +32,7 @@ can't be brought back. SOURCE is kafka://HOST:PORT, a mount point or log directo
 		OnUsageError: usageError,
 		Action:       deleteRecordsAction,
 		Flags: slices.Concat(group("Records",
-			&cli.StringSliceFlag{Name: "topic", Usage: "delete in `TOPIC[:PARTITIONS]`; may be repeated"},
+			&cli.StringSliceFlag{Name: "topic", Usage: "`TOPIC[:PARTITIONS]`: delete in these partitions, as in orders:0,2; may be repeated"},
 			&cli.StringFlag{Name: "until", Usage: "delete the records before `TIME`, such as 14:00 or -7d"},
 			&cli.StringFlag{Name: "offset-json-file", Usage: "read the offsets from `FILE`, or from standard input for -"},
 			jsonFlag("partition"),

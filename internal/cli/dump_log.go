@@ -37,7 +37,7 @@ Kafka's tool. A TIME looks like 14:00, 15m or yesterday, and is local unless it 
 func dumpLogFlags() []cli.Flag {
 	return slices.Concat(
 		group("Select",
-			&cli.StringFlag{Name: "files", Usage: "print `FILES`, separated by commas, like the arguments"},
+			&cli.StringFlag{Name: "files", Usage: "`FILES`: print these segments or indexes, separated by commas"},
 			&cli.StringFlag{Name: "since", Usage: "select records at or after `TIME`"},
 			&cli.StringFlag{Name: "until", Usage: "select records before `TIME`"},
 			&cli.Int64Flag{Name: "from", Value: dump.FirstOffset, DefaultText: "the start", Usage: "select records at or after `OFFSET`"},

@@ -35,7 +35,7 @@ A TIME looks like 14:00, 15m or yesterday, and is local unless it has a zone. To
 		OnUsageError: usageError,
 		Action:       followAction,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "from", Value: "latest", Usage: "start at `earliest|latest|OFFSET|TIME`"},
+			&cli.StringFlag{Name: "from", Value: "latest", Usage: "`earliest|latest|OFFSET|TIME`: begin with this record"},
 			&cli.StringFlag{Name: "since", Usage: "print the records at or after `TIME`, also old ones"},
 			&cli.StringFlag{Name: "until", Usage: "print the records before `TIME`, and exit at that time"},
 			&cli.StringSliceFlag{Name: "topic", Usage: "follow the only partition of `TOPIC` in MOUNTPOINT"},

@@ -38,7 +38,7 @@ after it has printed the others. SOURCE is kafka://HOST:PORT, a mount point, log
 			group("Select",
 				topicsFlag("print"),
 				&cli.StringFlag{Name: "topic-list", Usage: "print only `TOPICS`, separated by commas"},
-				&cli.StringFlag{Name: "broker-list", Usage: "print only the brokers `ID[,ID...]`"},
+				&cli.StringFlag{Name: "broker-list", Usage: "`ID[,ID...]`: print only the directories of these brokers"},
 			),
 			sourceFlags(), bucketFlags()),
 	}

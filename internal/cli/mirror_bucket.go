@@ -34,9 +34,9 @@ func bucketWriterFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "recipient", Usage: "also encrypt to the public `KEY`; may be repeated"},
 		&cli.StringFlag{Name: "spool-dir", DefaultText: "$TMPDIR or /var/tmp", Usage: "queue uploads in `DIR`"},
 		&cli.StringFlag{Name: "spool-size", Value: "1GB", Usage: "queue at most `BYTES`"},
-		&cli.StringFlag{Name: "sse", Usage: "server-side encryption `KIND`: AES256, aws:kms or none"},
-		&cli.StringFlag{Name: "sse-kms-key-id", Usage: "use the KMS key `ID`"},
-		&cli.StringFlag{Name: "storage-class", Usage: "store records in `CLASS`"},
+		&cli.StringFlag{Name: "sse", Usage: "`KIND`: let the service encrypt, with AES256 or aws:kms, or none"},
+		&cli.StringFlag{Name: "sse-kms-key-id", Usage: "let the service encrypt with the KMS key `ID`"},
+		&cli.StringFlag{Name: "storage-class", Usage: "store records in the storage class `CLASS`, such as STANDARD_IA"},
 		&cli.BoolFlag{Name: "single-writer", Usage: "promise that no other mirror writes here"},
 		&cli.BoolFlag{Name: "no-object-lock", Usage: "promise that the bucket has no Object Lock"},
 	)

@@ -18,7 +18,7 @@ func mountFlags() []cli.Flag {
 		&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "you", Usage: "give all files to `USER`"},
 		&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "yours", Usage: "give all files to `GROUP`"},
 		&cli.StringFlag{Name: "umask", Value: "022", Usage: "remove the permissions in the octal `MASK`"},
-		&cli.StringSliceFlag{Name: "o", Usage: "give flags as mount `OPTIONS`, such as ro,cache_size=2GB"},
+		&cli.StringSliceFlag{Name: "o", Usage: "`OPTIONS`: take flags in the form of fstab, such as ro,cache_size=2GB"},
 	}
 	store := append(configFlags(),
 		boolFlag("adopt", "turn a stopped broker's directory into a store, permanently"),
@@ -40,7 +40,7 @@ func mountRecordFlags() []cli.Flag {
 	return []cli.Flag{
 		isolationFlag(),
 		onCorruptFlag(),
-		&cli.StringFlag{Name: "compression", Value: "none", Usage: "use `CODEC`: none, gzip, snappy, lz4 or zstd"},
+		&cli.StringFlag{Name: "compression", Value: "none", Usage: "`CODEC`: compress records with gzip, snappy, lz4 or zstd"},
 		partitionerFlag("murmur2_random"),
 		boolFlag("write-behind", "let a write return before the cluster has its lines"),
 		&cli.IntFlag{Name: "list-limit", Value: 1000, Usage: "list the newest `N` offsets, or all with 0"},
@@ -50,7 +50,7 @@ func mountRecordFlags() []cli.Flag {
 		&cli.StringFlag{Name: "cache-size", Value: defaultCacheSize, Usage: "cache `BYTES` of a cluster or bucket on disk"},
 		decodeMemoryFlag(),
 		boolFlag("warm", "load the newest records into the page cache"),
-		&cli.StringFlag{Name: "warm-recent", Value: warmRecent, Usage: "let --warm load the newest `BYTES|DURATION`"},
+		&cli.StringFlag{Name: "warm-recent", Value: warmRecent, Usage: "`BYTES|DURATION`: limit --warm to the newest records, by size or age"},
 		&cli.StringFlag{Name: "warm-rate", Value: warmRate, Usage: "let --warm read `BYTES` per second"},
 	}
 }
@@ -61,7 +61,7 @@ func monitoringFlags() []cli.Flag {
 		&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics on `ADDRESS`, such as localhost:9308"},
 		&cli.StringFlag{Name: "log-file", Usage: "append log messages to `FILE`"},
 		boolFlag("syslog", "without --log-file, log to syslog, as --daemon does"),
-		&cli.StringFlag{Name: "log-level", Value: "info", Usage: "log from `LEVEL` up: debug, info, warn or error"},
-		&cli.StringFlag{Name: "log-format", Value: "text", Usage: "log in `FORMAT`: text or json"},
+		&cli.StringFlag{Name: "log-level", Value: "info", Usage: "`LEVEL`: the least severe messages to log: debug, info, warn or error"},
+		&cli.StringFlag{Name: "log-format", Value: "text", Usage: "`FORMAT`: write log messages as text or json"},
 	}
 }

@@ -56,15 +56,15 @@ func produceFlags() []cli.Flag {
 			&cli.IntFlag{Name: "partition", Aliases: []string{"p"}, DefaultText: "by key", Usage: "store all records in partition `N`"},
 			boolFlag("keep-partition", "store each JSON record in the partition that it names"),
 			partitionerFlag("the mount's, or murmur2_random"),
-			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "`CODEC`: none, gzip, snappy, lz4 or zstd"},
+			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "`CODEC`: compress records with gzip, snappy, lz4 or zstd"},
 		),
 	)
 }
 
 func produceSchemaFlags() []cli.Flag {
 	return group("Schemas",
-		&cli.StringFlag{Name: "value-schema", DefaultText: "the record's, or TOPIC-value", Usage: "encode by `ID|SUBJECT`"},
-		&cli.StringFlag{Name: "key-schema", DefaultText: "the record's, or TOPIC-key", Usage: "encode by `ID|SUBJECT`"},
+		&cli.StringFlag{Name: "value-schema", DefaultText: "the record's, or TOPIC-value", Usage: "`ID|SUBJECT`: encode values with this schema"},
+		&cli.StringFlag{Name: "key-schema", DefaultText: "the record's, or TOPIC-key", Usage: "`ID|SUBJECT`: encode keys with this schema"},
 		&cli.StringFlag{Name: "value-message", Usage: "encode values as the Protobuf message `NAME`"},
 		&cli.StringFlag{Name: "key-message", Usage: "encode keys as the Protobuf message `NAME`"},
 		boolFlag("avro-json", "read --format decoded as Avro's own JSON"),

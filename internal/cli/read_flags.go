@@ -24,11 +24,11 @@ import (
 // These flags say how mount, cat and follow read records.
 
 func isolationFlag() cli.Flag {
-	return &cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "`LEVEL`, such as read_committed"}
+	return &cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "`LEVEL`: read_committed hides aborted and open transactions"}
 }
 
 func onCorruptFlag() cli.Flag {
-	return &cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "`ACTION` at a damaged batch: stop or skip"}
+	return &cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "`ACTION`: stop at a damaged batch, or skip it"}
 }
 
 func skipsCorrupt(c *cli.Context) (bool, error) {
@@ -67,7 +67,7 @@ func readOptions(c *cli.Context) (logstore.Options, error) {
 }
 
 func formatFlag() cli.Flag {
-	return &cli.StringFlag{Name: "format", Value: "values", Usage: "use `FORMAT`: values, jsonl, tsv or decoded"}
+	return &cli.StringFlag{Name: "format", Value: "values", Usage: "`FORMAT`: what a line has: values, jsonl, tsv or decoded"}
 }
 
 // jsonlFlag returns --json for a command that prints or reads records.

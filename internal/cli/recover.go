@@ -42,7 +42,7 @@ them to a file next to their segment.`,
 		Flags: []cli.Flag{
 			boolFlag("discard-corrupt", "remove damaged records from the logs"),
 			boolFlag("json", "print the result as a line of JSON"),
-			&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "log from `LEVEL`: debug, info, warn or error"},
+			&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "`LEVEL`: the least severe messages to log: debug, info, warn or error"},
 		},
 	}
 }

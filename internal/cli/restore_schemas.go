@@ -18,7 +18,7 @@ import (
 // restoreSchemaFlags returns the flags with which a restore compares schemas.
 func restoreSchemaFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "the registry's topic is `NAME`"},
+		&cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "compare schemas with those in the topic `NAME`"},
 		&cli.StringFlag{Name: "schema-registry", Usage: "compare schemas with the registry at `URL`"},
 		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the registry's settings from `FILE`"},
 		boolFlag("ignore-schemas", "only warn if schemas conflict"),

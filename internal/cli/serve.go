@@ -33,7 +33,7 @@ func serveFlags() []cli.Flag {
 	general := []cli.Flag{
 		boolFlag("temporary", "use a new store that is removed at the end, and a free port"),
 		boolFlag("create", "create a store if LOGDIR is missing or empty"),
-		&cli.StringSliceFlag{Name: "topic", Usage: "create `NAME[:PARTITIONS][:KEY=VALUE]...` if it is missing"},
+		&cli.StringSliceFlag{Name: "topic", Usage: "`NAME[:PARTITIONS][:KEY=VALUE]...`: create this topic if it is missing, as in orders:3"},
 		boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
 		boolFlag("allow-delete", "let clients delete topics, records and groups"),
 		boolFlag("daemon", "print the address, and run in the background"),

@@ -23,7 +23,7 @@ func listenFlags() []cli.Flag {
 	size := func(n int64) string { return strings.ReplaceAll(humanize.IBytes(uint64(n)), " ", "") }
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "advertise", Usage: "tell clients to connect to `HOST:PORT`; one for each --listen"},
-		&cli.StringFlag{Name: "registry-listen", Usage: "answer as a schema registry on `[HOST:]PORT`"},
+		&cli.StringFlag{Name: "registry-listen", Usage: "`[HOST:]PORT`: also answer as a schema registry on this port"},
 		boolFlag("registry-write", "let clients register and delete schemas"),
 		&cli.StringFlag{Name: "users", Usage: "require a login; `FILE` has lines NAME=PASSWORD"},
 		&cli.StringFlag{Name: "tls-cert", Usage: "use TLS with the PEM certificates in `FILE`"},
@@ -32,7 +32,7 @@ func listenFlags() []cli.Flag {
 		boolFlag("any-replication-factor", "treat a replication factor above 1 as 1"),
 		&cli.IntFlag{Name: "max-connections", Value: limits.Connections, Usage: "keep at most `N` connections open"},
 		&cli.StringFlag{Name: "max-request-size", Value: size(limits.RequestBytes), Usage: "refuse requests over `BYTES`"},
-		&cli.StringFlag{Name: "request-memory", Value: size(limits.Memory), Usage: "use `BYTES` for requests and responses"},
+		&cli.StringFlag{Name: "request-memory", Value: size(limits.Memory), Usage: "hold at most `BYTES` of requests and responses"},
 		&cli.DurationFlag{Name: "idle-timeout", Value: limits.Idle, Usage: "close connections idle for `DURATION`"},
 	}
 }

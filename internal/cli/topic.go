@@ -42,7 +42,7 @@ func topicCreateCommand() *cli.Command {
 Creates a topic. With --log-dirs, it also creates a store if the directories are empty.
 SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "topic", Usage: "the `NAME` of the new topic"},
+			&cli.StringFlag{Name: "topic", Usage: "create the topic `NAME`, in place of the argument"},
 			&cli.IntFlag{Name: "partitions", DefaultText: "num.partitions", Usage: "create `N` partitions"},
 			&cli.IntFlag{Name: "replication-factor", DefaultText: "the cluster's", Usage: "keep `N` replicas"},
 			&cli.StringSliceFlag{Name: "config", Usage: "set the configuration `KEY=VALUE`; may be repeated"},
@@ -61,7 +61,7 @@ func topicAlterCommand() *cli.Command {
 Changes a topic. After you add partitions, new records of a key may go to another partition than its older records.
 SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "topic", Usage: "alter this `TOPIC`"},
+			&cli.StringFlag{Name: "topic", Usage: "alter `TOPIC`, in place of the argument"},
 			&cli.IntFlag{Name: "partitions", DefaultText: "unchanged", Usage: "add partitions until there are `N`"},
 			&cli.StringSliceFlag{Name: "config", Usage: "set the configuration `KEY=VALUE`; may be repeated"},
 			&cli.StringSliceFlag{Name: "delete-config", Usage: "reset `KEY` to its default; may be repeated"},
@@ -80,7 +80,7 @@ func topicDeleteCommand() *cli.Command {
 Deletes one topic, without asking. It takes no pattern. A mount deletes topics only if it was started with --allow-delete.
 SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "topic", Usage: "delete this `TOPIC`"},
+			&cli.StringFlag{Name: "topic", Usage: "delete `TOPIC`, in place of the argument"},
 			boolFlag("if-exists", "do nothing if the topic does not exist"),
 		},
 	})
