@@ -78,4 +78,15 @@
 // mounted gets the batches through raw/, or for a cluster through each partition's hidden file fetch.
 //
 // For a Kafka client's fetch, package replicas finds and verifies the batches, and serve sends them with sendfile.
+//
+// # Fine points
+//
+//   - follow can't seek, always has the size 4096, and poll(2) always reports it as ready.
+//   - inotify events come at most ten times a second. inotifywait opens nothing, so it wakes only while another program has
+//     the view open. After the rmdir of a topic, the kernel makes no event in its directory.
+//   - Without events, and to find new topics, a log shipper must poll: mode="polling" in rsyslog, inotify_watcher false in Fluent Bit.
+//   - A store keeps the inode numbers of views from one mount to the next. Other sources need a cache directory for that. A store
+//     that is rolled back to a disk snapshot reuses them. A topic's view gets a new number whenever the topic grows.
+//   - An estimated size can be too small if batches compress very unevenly. The programs that get it still read everything.
+//   - In a read-only mount, flock(2) locks out nobody while a view has an estimated size.
 package fs
