@@ -38,7 +38,7 @@ func bucketFlags() []cli.Flag {
 }
 
 func trustFlag() cli.Flag {
-	return boolFlag("trust-state-times", "use the times within the states for --as-of, as a copied bucket needs")
+	return boolFlag("trust-state-times", "make --as-of work in a copied bucket")
 }
 
 // refuseBucketFlags returns an error if one of bucketFlags is given. It is for other sources.

@@ -23,9 +23,9 @@ import (
 // loginFlags returns the flags that say how to reach a cluster.
 func loginFlags() []cli.Flag {
 	return group(clusterGroup,
-		&cli.StringFlag{Name: "command-config", Usage: "log in with the client properties in `FILE`, of Kafka or kcat"},
-		&cli.StringFlag{Name: "proxy", Usage: "reach the brokers through the SOCKS proxy at `URL`"},
-		&cli.StringSliceFlag{Name: "connect-to", Usage: "reach a broker at another address than it advertises: `ADVERTISED=REAL`"},
+		&cli.StringFlag{Name: "command-config", Usage: "log in with the client properties in `FILE`"},
+		&cli.StringFlag{Name: "proxy", Usage: "`URL`: connect through this SOCKS proxy"},
+		&cli.StringSliceFlag{Name: "connect-to", Usage: "replace a broker's advertised address: `ADVERTISED=REAL`"},
 	)
 }
 

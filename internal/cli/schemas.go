@@ -37,7 +37,7 @@ func schemaFlags() []cli.Flag {
 		schemasTopicFlag(),
 		&cli.StringFlag{Name: "schema-registry", Usage: "first ask the schema registry at `URL`"},
 		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the registry's settings from `FILE`"},
-		&cli.StringSliceFlag{Name: "decode", Usage: "`[TOPIC=]KIND`: decode with a schema file or a serializer, such as shop.proto:Order, order.avsc, glue or long-keys"},
+		&cli.StringSliceFlag{Name: "decode", Usage: "`[TOPIC=]KIND`: decode with a schema file or a serializer, such as order.avsc or glue"},
 		&cli.StringSliceFlag{Name: "import-path", Usage: "find the imports of such files in `DIR`"},
 	)
 }

@@ -29,14 +29,14 @@ const sourceGroup = "In place of SOURCE"
 
 func storeFlags() []cli.Flag {
 	return group(sourceGroup,
-		&cli.StringFlag{Name: "log-dirs", Usage: "`DIRS`: use these log directories, separated by commas"},
-		&cli.StringFlag{Name: "mount", Usage: "`MOUNTPOINT`: use the topics of this mount"},
+		&cli.StringFlag{Name: "log-dirs", Usage: "`DIRS`: log directories, separated by commas"},
+		&cli.StringFlag{Name: "mount", Usage: "`MOUNTPOINT`: use this mount"},
 	)
 }
 
 // sourceFlags returns the flags of a command that works with any source.
 func sourceFlags() []cli.Flag {
-	server := &cli.StringFlag{Name: "bootstrap-server", Usage: "`HOST:PORT`: use the cluster of this broker"}
+	server := &cli.StringFlag{Name: "bootstrap-server", Usage: "`HOST:PORT`: use this cluster"}
 	return slices.Concat(storeFlags(), group(sourceGroup, server), clientFlags())
 }
 
