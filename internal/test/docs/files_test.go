@@ -26,15 +26,16 @@ func TestFilesPage(t *testing.T) {
 	}
 	want := string(page)
 	for _, part := range fs.Tree() {
-		head := "## " + part.Title + "\n\n| path | what it is |\n| --- | --- |\n"
-		section := regexp.MustCompile(regexp.QuoteMeta(head) + `(\|.*\n)*`)
-		if !section.MatchString(want) {
-			t.Fatalf("docs/files.md lacks:\n%s", head)
+		table := "| path | what it is |\n| --- | --- |\n"
+		section := regexp.MustCompile(`(?s)## ` + regexp.QuoteMeta(part.Title) + `\n.*?(` + regexp.QuoteMeta(table) + `(?:\|[^\n]*\n)*)`)
+		found := section.FindStringSubmatchIndex(want)
+		if found == nil {
+			t.Fatalf("docs/files.md lacks a table of paths under %q", part.Title)
 		}
 		for _, f := range part.Files {
-			head += fmt.Sprintf("| `%s` | %s |\n", strings.Join(f.Paths, "`<br>`"), f.About)
+			table += fmt.Sprintf("| `%s` | %s |\n", strings.Join(f.Paths, "`<br>`"), f.About)
 		}
-		want = section.ReplaceAllLiteralString(want, head)
+		want = want[:found[2]] + table + want[found[3]:]
 	}
 	if *updateFiles {
 		fixture.WriteFile(t, path, []byte(want))

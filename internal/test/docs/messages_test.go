@@ -1,9 +1,12 @@
 package docs
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
+
+var messageGap = regexp.MustCompile("… is|[`…:(]|, and |the proxy")
 
 // TestMessagesExist checks that the code has each error of logins, mirror, restore and buckets that the troubleshooting page quotes.
 func TestMessagesExist(t *testing.T) {
@@ -14,7 +17,7 @@ func TestMessagesExist(t *testing.T) {
 		}
 	}
 	page := readFiles(t, ".md")["docs/troubleshooting.md"]
-	parts := strings.Split(page, "| message | what to do |\n| --- | --- |\n")
+	parts := strings.Split(page, "| klogfs says | cause, and what to do |\n| --- | --- |\n")
 	if len(parts) != 4 {
 		t.Fatal("the page lacks a table")
 	}
@@ -24,9 +27,11 @@ func TestMessagesExist(t *testing.T) {
 		rows = append(rows, strings.Split(table, "\n")...)
 	}
 	for _, row := range rows {
-		message := strings.TrimSpace(strings.Split(row, "|")[1])
-		if !strings.Contains(code.String(), message) {
-			t.Errorf("no code says %q", message)
+		// The code puts a message together from the parts between its values and colons.
+		for _, part := range messageGap.Split(strings.Split(row, "|")[1], -1) {
+			if part = strings.Trim(part, " ,()"); !strings.Contains(code.String(), part) {
+				t.Errorf("no code says %q", part)
+			}
 		}
 	}
 }

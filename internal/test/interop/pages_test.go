@@ -146,7 +146,7 @@ func testRestorePage(t *testing.T, c *kafkaClient) {
 		"2026-12-17T14:00", now.Add(-time.Minute).Format("2006-01-02T15:04"),
 		"kafka://new:9092", c.sourceURL()+" --topic orders --rename orders=moved",
 		": start the applications", ": only a backup that is in use …; then start the applications", // no mirror runs
-		"localhost:19092", kafkatest.ReserveAddr(t), "localhost:19093", kafkatest.ReserveAddr(t))
+	)
 	shell.MustRun(t, console.Example{Command: "mkdir disk1 disk2 disk3"})
 	shell.MustRun(t, console.Vary(console.Load(t, "docs/restore.md", "Test a backup", "A new cluster", "An earlier time"))...)
 	shell.MustRun(t, console.Example{Command: "export XDG_STATE_HOME=$PWD/state"})

@@ -100,7 +100,8 @@ func TestRestoreOfStore(t *testing.T) {
 		t.Errorf("printed:\n%s\nsaved:\n%s", r.stdout, saved)
 	}
 	r.waitForEmptyGroup("billing")
-	r.newPageShell(t.TempDir(), "/mnt/disk1/data", r.dirs[0]).MustRun(t, console.Load(t, "docs/restore.md", "Retention is off at first")...)
+	script := "sh " + filepath.Join(r.dirs[0], "enable-retention.sh") + " --bootstrap-server broker:9092 >&2"
+	r.newPageShell(t.TempDir()).MustRun(t, console.Example{Command: script})
 	(&testCluster{kafkaClient: r.kafkaClient}).waitForRetention("old", 299)
 	if diff := cmp.Diff(map[string]string{"retention.ms": "864000000", "retention.bytes": "-1"}, r.config("old")); diff != "" {
 		t.Errorf("configuration of old:\n%s", diff)
