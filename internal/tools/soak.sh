@@ -4,6 +4,10 @@
 #   .soak/PRODUCT/seed
 #   .soak/PRODUCT/SETTINGS/tests, race and fuzz   have a line for each test that has passed
 #
+# Progress counts only for the same settings, such as KLOGFS_SEED, KLOGFS_CRASHES and FUZZTIME. PACKAGES may differ, so you can soak
+# in parts. If a package fails outside of its tests, as in TestMain, the tests that it has just run are repeated, too. For another
+# soak of code that has passed, give a new KLOGFS_SEED, or run make clean.
+#
 # PRODUCT and SETTINGS are checksums. A step that fails doesn't stop the others, because they take long.
 set -euo pipefail
 shopt -s inherit_errexit

@@ -45,7 +45,9 @@ func TestLostClusterPage(t *testing.T) {
 		until=$(klogfs restore --dry-run /backup/kafka /mnt/disk1/data 2>&1 | sed -n 's/.* --until //p')`)
 
 	for _, step := range console.Vary(console.Load(t, "docs/restore.md", "My cluster is gone")) {
-		step.Command = strings.ReplaceAll(step.Command, pageTime, `"$until"`)
+		if strings.Contains(step.Command, pageTime) { // the page shows a terminal, which gets no script
+			step.Command = strings.ReplaceAll(step.Command, pageTime, `"$until"`) + " > /dev/null"
+		}
 		shell.MustRun(t, step)
 	}
 	shell.MustRun(t, console.Example{
