@@ -3,6 +3,7 @@ package interop
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -46,8 +47,8 @@ func (r *brokerRestore) comparesWithRegistry() {
 	restore := func(code, id int, flags ...string) string {
 		return r.restoreStore(code, append(flags, "--replication-factor=1", "--schema-registry", url, "--topic", "pay", r.storeWithSchema(id), r.sourceURL())...)
 	}
-	const dryRunNote = "klogfs: dry run: nothing was changed; to restore, run the command without --dry-run"
-	if messages := restore(0, 2, "--dry-run"); strings.TrimSpace(messages) != dryRunNote {
+	onlyNotes := regexp.MustCompile(`^klogfs: the newest record is from \S+\nklogfs: dry run: nothing was changed; .*\s*$`)
+	if messages := restore(0, 2, "--dry-run"); !onlyNotes.MatchString(messages) {
 		t.Errorf("the same schema gets a warning: %s", messages)
 	}
 	checkContains(t, "the warning", restore(0, 3, "--dry-run"), "lacks the schemas for ID 3 in the values of pay")
