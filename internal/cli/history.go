@@ -90,11 +90,13 @@ func historyAction(c *cli.Context) error {
 		return err
 	}
 	entries, unread := aside.List(d, d.Dir())
-	return errors.Join(printEvents(c, timeline, entries), unread, d.Close())
+	events, undated := findEvents(timeline, entries)
+	slices.SortStableFunc(events, compareEvents)
+	return errors.Join(printEvents(c, events), undated, unread, d.Close())
 }
 
-// printEvents prints the oldest event first. Those of a topic between the same two states count as one.
-func printEvents(c *cli.Context, timeline *history.Timeline, entries []aside.Entry) (err error) {
+// findEvents returns the deletions with their times for --as-of. With an error, it still returns the older ones.
+func findEvents(timeline *history.Timeline, entries []aside.Entry) (events []asideEvent, err error) {
 	var all []asideEvent
 	for _, e := range entries {
 		times := []time.Time{e.Since}
@@ -106,26 +108,42 @@ func printEvents(c *cli.Context, timeline *history.Timeline, entries []aside.Ent
 		}
 	}
 	slices.SortStableFunc(all, func(a, b asideEvent) int { return a.Noticed.Compare(b.Noticed) })
+	for _, e := range slices.Compact(all) {
+		e.AsOf, err = timeline.Before(e.Noticed, e.isAfter)
+		if err != nil {
+			return events, err
+		}
+		events = append(events, e)
+	}
+	return events, nil
+}
+
+// compareEvents puts the older event first. A directory's name has only whole seconds, so within one, the states decide.
+func compareEvents(a, b asideEvent) int {
+	return cmp.Or(cmp.Compare(a.Noticed.Unix(), b.Noticed.Unix()), a.AsOf.Compare(b.AsOf))
+}
+
+// printEvents prints the events of a topic between the same two states as one.
+func printEvents(c *cli.Context, events []asideEvent) error {
 	var flags string
 	if c.Bool("trust-state-times") {
 		flags = " --trust-state-times"
 	}
 	seen := map[string]bool{}
-	for _, e := range slices.Compact(all) {
-		e.AsOf, err = timeline.Before(e.Noticed, e.isAfter)
+	for _, e := range events {
 		text := fmt.Sprintf("%s: %s, noticed %s; ", e.Topic, e.Reason, e.Noticed.Format(time.DateTime))
 		advice := "no time opens the state before: see " + e.Directory
 		if !e.AsOf.IsZero() {
 			advice = "go back with --as-of " + e.AsOf.Format(asOfLayout) + flags
 		}
 		event := e.Topic + string(e.Reason) + advice
-		if err == nil && !seen[event] {
-			err = printTextOrJSON(c, text+advice, e)
-		}
-		if err != nil {
-			return err
+		if seen[event] {
+			continue
 		}
 		seen[event] = true
+		if err := printTextOrJSON(c, text+advice, e); err != nil {
+			return err
+		}
 	}
 	return nil
 }
