@@ -26,19 +26,10 @@ func (r *restore) dryRunSteps() []func(context.Context) error {
 
 // previewLogs fills the report and warns as copyLogs does.
 func (r *restore) previewLogs(ctx context.Context) error {
-	parts := r.copied()
-	err := r.each(ctx, r.inReadingOrder(parts), func(ctx context.Context, p *part) (err error) {
+	return r.reportLogs(ctx, func(ctx context.Context, p *part) (err error) {
 		p.written, err = p.log.Preview(ctx, r.decided)
-		if err == nil {
-			r.sampleIDs(ctx, p)
-		}
 		return err
 	})
-	if err == nil {
-		r.summarize(parts)
-		r.warnOfUnknownIDs()
-	}
-	return err
 }
 
 // checkWritable returns the error that a restore would get for the first directory that it creates in or above a target.

@@ -295,13 +295,21 @@ func (r *restore) copyLogs(ctx context.Context) error {
 	progress, end := r.Progress("copy")
 	defer end()
 	var done atomic.Int64
-	parts := r.copied()
-	err := r.each(ctx, r.inReadingOrder(parts), func(ctx context.Context, p *part) (err error) {
+	return r.reportLogs(ctx, func(ctx context.Context, p *part) (err error) {
 		opts := logcopy.Options{Destination: p.destination(), Decided: r.decided, Existing: r.Existing, Verify: r.verifiesCopies()}
 		if progress != nil {
 			opts.Progress = func(bytes int64) { progress(done.Add(bytes), r.report.Bytes) }
 		}
 		p.written, err = p.log.Copy(ctx, opts)
+		return err
+	})
+}
+
+// reportLogs calls write for each log that is copied, and adds to the report what it has put into part.written.
+func (r *restore) reportLogs(ctx context.Context, write func(context.Context, *part) error) error {
+	parts := r.copied()
+	err := r.each(ctx, r.inReadingOrder(parts), func(ctx context.Context, p *part) error {
+		err := write(ctx, p)
 		if err == nil {
 			r.sampleIDs(ctx, p)
 		}
