@@ -146,7 +146,10 @@ var environment = []used{
 	{"mount", "TMPDIR", "The directory for the cache of a cluster and for large indexes of keys, unless --cache-dir is given."},
 	{"cat", "TMPDIR", "The directory for lines that exceed --buffer-size. The default is /var/tmp."},
 	{"mount cat warm", "XDG_CACHE_HOME", "The copies of a registry's schemas are in klogfs/schemas in this directory. The default is ~/.cache."},
-	{"mount cat warm mirror restore check serve history", "HTTPS_PROXY, HTTP_PROXY, NO_PROXY", "The proxy for a bucket or a schema registry, and the hosts that need no proxy."},
+	{
+		"mount cat warm mirror restore check serve history", "HTTPS_PROXY, HTTP_PROXY, NO_PROXY",
+		"The proxy for a bucket or a schema registry, and the hosts that need no proxy.",
+	},
 	{"mount cat mirror restore check serve history", "AWS_CA_BUNDLE", "A file with the PEM certificates that klogfs trusts for a bucket."},
 	{"mount cat", "GOMEMLIMIT", "The memory limit of the garbage collector. By default it follows from --decode-memory."},
 	{"cat", "NO_COLOR", "If it is not empty, matches are not highlighted, unless --color=always is given."},

@@ -61,7 +61,10 @@ func mirrorFlags() []cli.Flag {
 			boolFlag("allow-missing-settings", "succeed without topic settings that the cluster withholds"),
 		),
 		group("Keep (each default is the last run's value)",
-			&cli.StringFlag{Name: "keep", DefaultText: "at first cluster", Usage: "`cluster|forever|DURATION`: keep records as the cluster does, for ever, or up to that age"},
+			&cli.StringFlag{
+				Name: "keep", DefaultText: "at first cluster",
+				Usage: "`cluster|forever|DURATION`: keep records as the cluster does, for ever, or up to that age",
+			},
 			setAsideFlag(),
 			&cli.StringFlag{Name: "history", DefaultText: "at first 7d", Usage: "keep a bucket's states for `DURATION`"},
 		),

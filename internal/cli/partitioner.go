@@ -9,7 +9,10 @@ import (
 )
 
 func partitionerFlag(defaultText string) cli.Flag {
-	return &cli.StringFlag{Name: "partitioner", DefaultText: defaultText, Usage: "`NAME`: choose a key's partition as Java does, or as kcat does with consistent_random"}
+	return &cli.StringFlag{
+		Name: "partitioner", DefaultText: defaultText,
+		Usage: "`NAME`: choose a key's partition as Java does, or as kcat does with consistent_random",
+	}
 }
 
 // chosenPartitioner returns the partitioner of the flag, or else that in the file of a cluster.

@@ -78,8 +78,8 @@ type CleanupWaits struct {
 // CleanupWaitsOf returns the waits of a store, or nil if it has none.
 func CleanupWaitsOf(store *logstore.Store) *CleanupWaits {
 	const most = 10
-	const reason = "this store is a copy: retention and compaction wait until a topic gets a record, a shorter retention or a policy that deletes more, " +
-		"or until klogfs clean or compact"
+	const reason = "this store is a copy: retention and compaction wait until a topic gets a record, " +
+		"a shorter retention or a policy that deletes more, or until klogfs clean or compact"
 	topics := store.WaitingTopics()
 	if len(topics) == 0 {
 		return nil
