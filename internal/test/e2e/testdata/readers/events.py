@@ -101,7 +101,11 @@ def check_sizes() -> None:
 
 
 def check_sendfile() -> None:
-    """While another program asks for the growing size, sendfile(2) delivers no zeros from the end of the last page."""
+    """While another program asks for the growing size, sendfile(2) delivers no zeros from the end of the last page.
+
+    One race is left in the kernel, for any FUSE file system: it sets a size, and then truncates the pages outside of its lock. A
+    program that is held up in between zeros newer text, even in a pipe. That needs busy cores.
+    """
     loops = ["import os\nwhile True: os.stat('mnt/t-0/values')",
              f"while True: open('{IN}/t-0/write', 'a').write('x' * 99 + '\\n')"]
     others = [start(sys.executable, "-c", loop) for loop in loops]
