@@ -100,16 +100,15 @@ func (k *Nodes) enterDir(id uint64, out *fuse.EntryOut) fuse.Status {
 // enterFile answers a lookup with a growing node, or with the stand-in. The caller must hold mu.
 func (k *Nodes) enterFile(a alias, out *fuse.EntryOut) fuse.Status {
 	n := a.node
+	if a.action != touch.CheckSize {
+		k.awaitSize(n)
+	}
 	if k.growingNode(n.id) != n || !k.isTouchable(n) {
 		out.NodeId = standInID
 		out.Attr = standInAttr()
 		return fuse.OK
 	}
 	k.nodes[n.id].countOwnLookup()
-	n.childSize = n.attr.Size
-	if a.action == touch.Touch {
-		n.lookedUpIn = n.file.call
-	}
 	*out = fuse.EntryOut{NodeId: n.id, Generation: n.generation, Attr: n.attr}
 	return fuse.OK
 }
@@ -130,6 +129,7 @@ func standInAttr() fuse.Attr { return childsAttr(standInID, syscall.S_IFREG|0o40
 func (k *Nodes) attrForChild(id uint64, sets bool, out *fuse.AttrOut) fuse.Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	k.awaitSize(k.growingNode(id))
 	known, n := k.nodes[id], k.growingNode(id)
 	switch {
 	case id == standInID:
@@ -139,9 +139,9 @@ func (k *Nodes) attrForChild(id uint64, sets bool, out *fuse.AttrOut) fuse.Statu
 	case n == nil || !k.isTouchable(n):
 		return fuse.EAGAIN
 	default:
-		out.Attr, n.childSize = n.attr, n.attr.Size
+		out.Attr = n.attr
 		if sets {
-			n.isDue, n.setIn = false, n.file.call
+			n.isDue, n.timeSet = false, n.file.called
 		}
 	}
 	return fuse.OK

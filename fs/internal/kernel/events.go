@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"klogfs/internal/base/touch"
 )
@@ -89,14 +88,12 @@ func (g GrowingFile) dueNodes() []*growingNode {
 }
 
 func (g GrowingFile) call(c touch.Call) error {
-	call := &eventCall{done: make(chan struct{})}
+	called := make(chan struct{})
+	defer close(called)
 	g.fs.Nodes.mu.Lock()
-	g.file.call = call
+	g.file.called = called
 	g.fs.Nodes.mu.Unlock()
-	err := g.fs.child.Do(context.Background(), c)
-	call.ended = time.Now()
-	close(call.done)
-	return err
+	return g.fs.child.Do(context.Background(), c)
 }
 
 // NotifyDeletion makes IN_DELETE for a file whose directory was deleted. Programs that follow the name then look for a new file.

@@ -46,8 +46,8 @@ type growingFile struct {
 	watches int
 	// isDue is set while the directory lacks an event.
 	isDue bool
-	// call is the child's last call for an event, or nil.
-	call *eventCall
+	// called is closed when the child's last call for an event has ended. It may be nil.
+	called <-chan struct{}
 }
 
 // growingNode is a node of a growingFile.

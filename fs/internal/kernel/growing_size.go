@@ -10,12 +10,15 @@ import (
 	"klogfs/internal/base/touch"
 )
 
-// The kernel has two races when a file grows. Before a program gets a larger size, the child mends both:
+// The kernel has three races when a file grows. So only the child changes an exact size in the kernel, one change at a time,
+// and a program gets a size that the kernel has already.
 //
 //   - The last cached page has zeros after the old end. The kernel raises the size before it drops that page, so sendfile(2) can
 //     deliver the zeros. The child opens the file first, which drops the pages.
-//   - If the child has got attributes during the program's request, the kernel keeps the child's size. lseek(2) would miss the
-//     newest records, and mmap(2) would fail for them. The child looks up the node again, and gets the new size.
+//   - The kernel sets a size, and then zeros the rest of the last page without a lock. If the size has risen again meanwhile, it
+//     zeros text, even in a pipe. klogfs can't tell when a program is past that step, but the child reports the end of its call.
+//   - The kernel ignores an answer if it has taken another one during the request, such as that for an event. lseek(2) would
+//     miss the newest records, and mmap(2) would fail for them. The child checks that the kernel has taken the size.
 
 // sizeInKernel is what klogfs knows about the kernel's copy of a node.
 type sizeInKernel struct {
@@ -23,33 +26,12 @@ type sizeInKernel struct {
 	attr     fuse.Attr
 	growth   Growth
 	answered time.Time
-	// childSize is the size that the child has got last.
-	childSize uint64
-	// lookedUpIn and setIn are the last calls for an event that have looked up the node, and set its time. They may be nil.
-	lookedUpIn, setIn *eventCall
+	// isResizing is set while the child takes the size to the kernel. No other request may get the attributes then.
+	isResizing bool
+	// timeSet is closed when the last call for an event that has set the node's time has ended. It may be nil.
+	timeSet <-chan struct{}
 	// pageReads counts the reads that fill the page cache. The pages of the first droppedReads are gone.
 	pageReads, droppedReads uint64
-}
-
-// An eventCall is a call of the child for an event.
-type eventCall struct {
-	// ended is the time at which done was closed.
-	done  chan struct{}
-	ended time.Time
-}
-
-// mayOverlap reports whether a call may have been in progress when the kernel made a request. It accepts nil.
-func (c *eventCall) mayOverlap(r *Request) bool {
-	const onItsWay = 25 * time.Millisecond // from the kernel to the request's beginning here
-	if c == nil {
-		return false
-	}
-	select {
-	case <-c.done:
-		return r.begun.Sub(c.ended) < onItsWay
-	default:
-		return true
-	}
 }
 
 // countPageRead must be called before a node gets a read that fills the page cache.
@@ -68,17 +50,12 @@ func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) {
 	if n == nil {
 		return
 	}
-	if reads > 0 && f.callBriefly(alias{n, touch.Open}, nil) == nil {
+	if reads > 0 && f.dropPages(n) == nil {
 		f.Nodes.notePagesDropped(n, reads)
 	}
-	setIn, isOutdated := f.Nodes.noteAnswer(r, n, attr)
-	if isOutdated {
-		// Only a call that has set the time can be awaited: before that, it may wait for the program's lock. Its lookup can
-		// then overtake this one, so a second one follows.
-		_ = f.callBriefly(alias{n, touch.LookUp}, setIn)
-	}
-	if isOutdated || reads > 0 {
-		_ = f.callBriefly(alias{n, touch.LookUp}, nil)
+	if f.Nodes.noteAnswer(r, n, attr) {
+		_ = f.resize(n, attr.Size)
+		f.Nodes.endResizing(n)
 	}
 }
 
@@ -103,36 +80,72 @@ func (k *Nodes) outdatedPages(r *Request, id, size uint64) (n *growingNode, read
 	return n, n.pageReads
 }
 
+func (f *FS) dropPages(n *growingNode) error {
+	ctx, cancel := briefly()
+	defer cancel()
+	return f.withAlias(alias{n, touch.Open}, func(c touch.Call) error { return f.child.Do(ctx, c) })
+}
+
 func (k *Nodes) notePagesDropped(n *growingNode, reads uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	n.droppedReads = max(n.droppedReads, reads)
 }
 
-// noteAnswer notes the attributes for a request. It reports whether the kernel may prefer the size that the child has got, and
-// returns the node's setIn.
-func (k *Nodes) noteAnswer(r *Request, n *growingNode, attr *fuse.Attr) (setIn *eventCall, isOutdated bool) {
+// noteAnswer notes the attributes for a request. If it returns true, the caller must call resize, and then endResizing.
+func (k *Nodes) noteAnswer(r *Request, n *growingNode, attr *fuse.Attr) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	isOvertaken := n.answered.After(r.begun) && n.attr.Size > attr.Size
-	if !isOvertaken {
-		n.attr = *attr
-		n.growth = r.Growth
-		n.answered = time.Now()
+	k.awaitSize(n)
+	if n.answered.After(r.begun) && n.attr.Size > attr.Size { // it was overtaken, so the kernel ignores it
+		return false
 	}
-	return n.setIn, n.growth == ExactSize && n.childSize != n.attr.Size && n.lookedUpIn.mayOverlap(r)
+	n.isResizing = r.Growth == ExactSize && attr.Size != n.attr.Size
+	n.attr = *attr
+	n.growth = r.Growth
+	n.answered = time.Now()
+	return n.isResizing
 }
 
-// callBriefly makes a call for a program that waits. It begins after another call, unless that is nil.
-func (f *FS) callBriefly(a alias, after *eventCall) error {
-	ctx, cancel := context.WithTimeout(context.Background(), timelimit.Of(time.Second))
+// resize lets the child look up a node until the kernel has its size.
+func (f *FS) resize(n *growingNode, size uint64) (err error) {
+	const attempts = 3 // an answer that was on its way can spoil the first
+	ctx, cancel := briefly()
 	defer cancel()
-	if after != nil {
+	if n.timeSet != nil { // the kernel takes the size in that answer, however old it is
 		select {
-		case <-after.done:
+		case <-n.timeSet:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	return f.withAlias(a, func(c touch.Call) error { return f.child.Do(ctx, c) })
+	for range attempts {
+		err = f.withAlias(alias{n, touch.CheckSize}, func(c touch.Call) error {
+			c.Size = size
+			return f.child.Do(ctx, c)
+		})
+		if err == nil || ctx.Err() != nil {
+			break
+		}
+	}
+	return err
+}
+
+func (k *Nodes) endResizing(n *growingNode) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	n.isResizing = false
+	k.resized.Broadcast()
+}
+
+// awaitSize waits for the end of a node's resizing. The caller must hold mu, which is unlocked meanwhile.
+func (k *Nodes) awaitSize(n *growingNode) {
+	for n != nil && n.isResizing {
+		k.resized.Wait()
+	}
+}
+
+// briefly limits a call for which a program waits.
+func briefly() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), timelimit.Of(time.Second))
 }

@@ -25,6 +25,8 @@ type Nodes struct {
 	// growing has the files that grow, and dirs the IDs of directories. Both are empty without a child.
 	growing map[place]*growingFile
 	dirs    map[place]uint64
+	// resized tells that a growing node has its new size in the kernel.
+	resized sync.Cond
 	// cached has the directories whose attributes the kernel may have cached.
 	cached map[uint64]bool
 	// expiries counts the calls of Expire.
@@ -60,13 +62,15 @@ type knownNode struct {
 }
 
 func newNodes(root *gofs.Inode, forgetInTree func(id, lookups uint64)) *Nodes {
-	return &Nodes{
+	k := &Nodes{
 		forgetInTree: forgetInTree,
 		nodes:        map[uint64]*knownNode{fuse.FUSE_ROOT_ID: {inode: root, lookups: 1, users: 1}},
 		growing:      map[place]*growingFile{},
 		dirs:         map[place]uint64{},
 		cached:       map[uint64]bool{},
 	}
+	k.resized.L = &k.mu
+	return k
 }
 
 // Connect sets the kernel, and how many nodes an eviction leaves in it.

@@ -40,6 +40,13 @@ func IsOnDevice(fd, minor int) bool {
 	return err == nil && st.Dev_major == 0 && int(st.Dev_minor) == minor
 }
 
+// CachedSize returns the size that the kernel has for a file. It sends no request to the mount.
+func CachedSize(fd int) (uint64, error) {
+	var st unix.Statx_t
+	err := unix.Statx(fd, "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_SIZE, &st)
+	return st.Size, err
+}
+
 // TouchModTime sets only the modification time of a file from OpenPath. For inotify, that is IN_MODIFY.
 func TouchModTime(fd int) error {
 	return unix.UtimesNano("/proc/self/fd/"+strconv.Itoa(fd), []unix.Timespec{{Nsec: unix.UTIME_OMIT}, {Nsec: unix.UTIME_NOW}})

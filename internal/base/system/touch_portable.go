@@ -14,6 +14,9 @@ func OpenWritable(string) (int, error) { return -1, CheckMount() }
 // IsOnDevice returns false.
 func IsOnDevice(int, int) bool { return false }
 
+// CachedSize returns ErrNeedsLinux.
+func CachedSize(int) (uint64, error) { return 0, CheckMount() }
+
 // TouchModTime returns ErrNeedsLinux.
 func TouchModTime(int) error { return CheckMount() }
 

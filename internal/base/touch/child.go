@@ -49,9 +49,9 @@ func (r *root) call(c Call) error {
 		return err
 	}
 	defer r.release()
-	err = r.visit(dir, string(c.Path), c.Action)
+	err = r.visit(dir, c)
 	if c.Repeats {
-		_ = r.visit(dir, string(c.Path), LookUp) // the mount refuses it
+		_ = r.visit(dir, Call{Action: LookUp, Path: c.Path}) // the mount refuses it
 	}
 	if err == nil || errors.Is(err, syscall.ENOENT) {
 		return nil
@@ -59,9 +59,9 @@ func (r *root) call(c Call) error {
 	return fmt.Errorf("%s: %w", c.Path, err)
 }
 
-func (r *root) visit(root int, path string, action Action) error {
-	name := ""
-	if action == Unlink {
+func (r *root) visit(root int, c Call) error {
+	path, name := string(c.Path), ""
+	if c.Action == Unlink {
 		path, name = filepath.Split(path)
 	}
 	file, err := system.OpenPath(root, path)
@@ -72,16 +72,26 @@ func (r *root) visit(root int, path string, action Action) error {
 	if !system.IsOnDevice(file, r.mount.Device) {
 		return errors.New("another file system is mounted over it")
 	}
-	switch action {
+	switch c.Action {
 	case Touch:
 		return system.TouchModTime(file)
 	case Open:
 		return system.Reopen(file)
 	case Unlink:
 		return unix.Unlinkat(file, name, 0)
+	case CheckSize:
+		return checkSize(file, c.Size)
 	default:
 		return nil
 	}
+}
+
+func checkSize(file int, want uint64) error {
+	size, err := system.CachedSize(file)
+	if err == nil && size != want {
+		return fmt.Errorf("the kernel has the size %d, not %d", size, want)
+	}
+	return err
 }
 
 func closePath(fd int) {

@@ -27,6 +27,8 @@ const (
 	Open
 	// Unlink makes IN_DELETE. The mount must accept it, and remove nothing.
 	Unlink
+	// CheckSize finds the file, and fails unless the kernel then has the call's Size for it.
+	CheckSize
 )
 
 // A Call is an Action for one file.
@@ -36,6 +38,8 @@ type Call struct {
 	Path Path
 	// Repeats looks up the path again at the end, and ignores the result. So the mount can remove the name from the kernel.
 	Repeats bool
+	// Size is for CheckSize.
+	Size uint64
 }
 
 // A Path is sent as bytes, because JSON's strings can have only UTF-8.

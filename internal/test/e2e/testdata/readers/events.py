@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from typing import BinaryIO
 
 from common import IN, KIND, create, create_large, start, status, stop, until, write
 
@@ -100,21 +101,27 @@ def check_sizes() -> None:
             assert file.seek(0, os.SEEK_END) == size
 
 
-def check_sendfile() -> None:
-    """While another program asks for the growing size, sendfile(2) delivers no zeros from the end of the last page.
-
-    One race is left in the kernel, for any FUSE file system: it sets a size, and then truncates the pages outside of its lock. A
-    program that is held up in between zeros newer text, even in a pipe. That needs busy cores.
-    """
-    loops = ["import os\nwhile True: os.stat('mnt/t-0/values')",
-             f"while True: open('{IN}/t-0/write', 'a').write('x' * 99 + '\\n')"]
-    others = [start(sys.executable, "-c", loop) for loop in loops]
+def send_end(file: int) -> BinaryIO:
+    """Returns a pipe that holds the last page of a file."""
     read, written = os.pipe()
-    deadline = time.monotonic() + 3
+    os.sendfile(written, file, os.fstat(file).st_size - 50, 30000)
+    os.close(written)
+    return open(read, "rb")
+
+
+def check_sendfile() -> None:
+    """While other programs ask for the growing size, sendfile(2) delivers no zeros, and none appear later in its pipe."""
+    stat = "import os\nwhile True: os.stat('mnt/t-0/values')"
+    interrupt = "import time\nwhile True: time.sleep(0.00005)"  # it holds up the others in the kernel
+    loops = [stat, stat, interrupt, f"while True: open('{IN}/t-0/write', 'a').write('x' * 99 + '\\n')"]
+    others = [start(sys.executable, "-c", loop) for loop in loops]
+    deadline = time.monotonic() + 4
     while time.monotonic() < deadline:
         with open("mnt/t-0/values", "rb") as file:
-            size = os.sendfile(written, file.fileno(), os.fstat(file.fileno()).st_size - 50, 30000)
-            assert b"\0" not in os.read(read, size)
+            pipes = [send_end(file.fileno()) for _ in range(10)]
+        for pipe in pipes:
+            with pipe:
+                assert b"\0" not in pipe.read()
     for other in others:
         other.kill()
         other.wait()
