@@ -110,6 +110,7 @@ type Mount struct {
 // New mounts a store. When it returns without an error, the mount can be used. The caller must
 // close the store after Wait. Outside Linux, the error matches errors.ErrUnsupported.
 // The mount makes no inotify events: they need a second process, which only the klogfs command starts.
+// Without it, Linux can also put zeros into sendfile(2) of a view that grows, as in other FUSE file systems. read(2) is safe.
 func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)

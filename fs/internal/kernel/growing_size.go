@@ -100,7 +100,8 @@ func (k *Nodes) noteAnswer(r *Request, n *growingNode, attr *fuse.Attr) bool {
 	if n.answered.After(r.begun) && n.attr.Size > attr.Size { // it was overtaken, so the kernel ignores it
 		return false
 	}
-	n.isResizing = r.Growth == ExactSize && attr.Size != n.attr.Size
+	isPrivate := n.growth != ExactSize && n.file.called == nil // neither another program nor an event gets such a node
+	n.isResizing = r.Growth == ExactSize && attr.Size != n.attr.Size && !isPrivate
 	n.attr = *attr
 	n.growth = r.Growth
 	n.answered = time.Now()
