@@ -10,8 +10,7 @@ import (
 	"klogfs/internal/base/touch"
 )
 
-// The child's requests are answered here, with the attributes that the kernel has already. So they wait for no cluster, and
-// measure and change nothing.
+// The child's requests are answered here, with the attributes that programs get. So they wait for no cluster, and measure nothing.
 
 // aliasesName is a directory in the root that only the child finds.
 const aliasesName = ".aliases"

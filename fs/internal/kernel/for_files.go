@@ -62,6 +62,10 @@ func (f *FS) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.Rea
 	if status != fuse.OK {
 		return nil, status
 	}
+	if r.FillsPages && f.Nodes.mayGetZeros(r.node) && r.Thread().Splices() {
+		result.Done()
+		return nil, fuse.EINVAL
+	}
 	if result.Size() == 0 { // go-fuse wouldn't free it
 		result.Done()
 		return fuse.ReadResultData(nil), status

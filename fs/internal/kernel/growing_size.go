@@ -22,13 +22,15 @@ import (
 
 // sizeInKernel is what klogfs knows about the kernel's copy of a node.
 type sizeInKernel struct {
-	// attr is what a program has got last, at the time answered. The child gets the same.
+	// attr is the newest answer for a program, from the time answered. The child gets the same.
 	attr     fuse.Attr
 	growth   Growth
 	answered time.Time
 	// isResizing is set while the child takes the size to the kernel. No other request may get the attributes then.
 	isResizing bool
-	// timeSet is closed when the last call for an event that has set the node's time has ended. It may be nil.
+	// isUnguarded is set if the child has failed to do that while the node was open.
+	isUnguarded bool
+	// timeSet is closed after the last call for an event that has set the node's time. It may be nil. Resizing keeps it as it is.
 	timeSet <-chan struct{}
 	// pageReads counts the reads that fill the page cache. The pages of the first droppedReads are gone.
 	pageReads, droppedReads uint64
@@ -43,8 +45,16 @@ func (k *Nodes) countPageRead(id uint64) {
 	}
 }
 
-// prepareForSize waits until the kernel can get the attributes of a growing node. A child that is stuck or dead must not fail
-// the program, so it ignores errors.
+// mayGetZeros reports whether the kernel may overwrite the text in a node's pages.
+func (k *Nodes) mayGetZeros(id uint64) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	n := k.growingNode(id)
+	return n != nil && n.isUnguarded
+}
+
+// prepareForSize waits until the kernel can get the attributes of a growing node. A child that is stuck or dead doesn't fail
+// the request. Then Read refuses sendfile(2), and programs go on with read(2).
 func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) {
 	n, reads := f.Nodes.outdatedPages(r, id, attr.Size)
 	if n == nil {
@@ -54,9 +64,22 @@ func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) {
 		f.Nodes.notePagesDropped(n, reads)
 	}
 	if f.Nodes.noteAnswer(r, n, attr) {
-		_ = f.resize(n, attr.Size)
-		f.Nodes.endResizing(n)
+		isDone := false
+		defer func() { f.Nodes.endResizing(r, n, isDone) }()
+		isDone = f.resize(n, attr.Size) == nil
 	}
+}
+
+// isOpen reports whether anything but a request uses a node. The caller must hold mu.
+func (k *Nodes) isOpen(r *Request, n *growingNode) bool {
+	known := k.nodes[n.id]
+	if known == nil {
+		return false
+	}
+	if r.node == n.id {
+		return known.users > 1
+	}
+	return known.users > 0
 }
 
 // outdatedPages returns a growing node, or nil. If a size would uncover zeros in its pages, reads is its pageReads.
@@ -67,12 +90,9 @@ func (k *Nodes) outdatedPages(r *Request, id, size uint64) (n *growingNode, read
 	if n == nil {
 		return nil, 0
 	}
-	others := k.nodes[id].users
-	if r.node == id {
-		others--
-	}
-	if others == 0 { // no file is open, and the next open drops the pages
+	if !k.isOpen(r, n) { // the next open drops the pages
 		n.droppedReads = n.pageReads
+		n.isUnguarded = false
 	}
 	if n.growth != ExactSize || size <= n.attr.Size || n.pageReads == n.droppedReads {
 		return n, 0
@@ -100,8 +120,9 @@ func (k *Nodes) noteAnswer(r *Request, n *growingNode, attr *fuse.Attr) bool {
 	if n.answered.After(r.begun) && n.attr.Size > attr.Size { // it was overtaken, so the kernel ignores it
 		return false
 	}
-	isPrivate := n.growth != ExactSize && n.file.called == nil // neither another program nor an event gets such a node
-	n.isResizing = r.Growth == ExactSize && attr.Size != n.attr.Size && !isPrivate
+	// Programs share only nodes that had an exact size. For another node, only an event from before its open can be in the way.
+	mayRace := n.growth == ExactSize || n.file.called != nil && k.isOpen(r, n)
+	n.isResizing = mayRace && r.Growth == ExactSize && attr.Size != n.attr.Size
 	n.attr = *attr
 	n.growth = r.Growth
 	n.answered = time.Now()
@@ -132,10 +153,11 @@ func (f *FS) resize(n *growingNode, size uint64) (err error) {
 	return err
 }
 
-func (k *Nodes) endResizing(n *growingNode) {
+func (k *Nodes) endResizing(r *Request, n *growingNode, isDone bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	n.isResizing = false
+	n.isUnguarded = !isDone && k.isOpen(r, n)
 	k.resized.Broadcast()
 }
 

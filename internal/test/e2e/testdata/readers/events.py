@@ -1,6 +1,8 @@
 """New records make IN_MODIFY on an open view and on its directory, and nothing else happens."""
 import ctypes
+import errno
 import os
+import re
 import signal
 import struct
 import subprocess
@@ -13,6 +15,7 @@ from common import IN, KIND, create, create_large, start, status, stop, until, w
 
 IN_MODIFY, IN_ALL_EVENTS = 0x2, 0xfff
 IN_READS = 0x1 | 0x10 | 0x20  # IN_ACCESS, IN_CLOSE_NOWRITE and IN_OPEN
+SENDFILE_USES_PAGES = [int(number) for number in re.findall(r"\d+", os.uname().release)[:2]] >= [6, 18]
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -127,6 +130,27 @@ def check_sendfile() -> None:
         other.wait()
 
 
+def check_sendfile_without_child() -> None:
+    """While the child can't guard a new size, sendfile(2) fails, and read(2) works."""
+    create("unguarded")
+    write("unguarded", b"a" * 99 + b"\n")
+    (child,) = children()
+    with open("mnt/unguarded-0/values", "rb", buffering=0) as file:
+        stop(child)
+        write("unguarded", b"b\n")
+        try:
+            send_end(file.fileno()).close()
+            raise AssertionError("sendfile(2) wasn't refused")
+        except OSError as error:
+            assert error.errno == errno.EINVAL
+        finally:
+            os.kill(int(child), signal.SIGCONT)
+        assert file.read().endswith(b"a\nb\n")
+        write("unguarded", b"c\n")
+        with send_end(file.fileno()) as pipe:
+            assert pipe.read().endswith(b"a\nb\nc\n")
+
+
 def check_forgotten_directory() -> None:
     """A watch on a file outlasts the kernel's cache of names."""
     create("forgotten")
@@ -165,7 +189,8 @@ def check_stopped_cluster() -> None:
 
 def check_child_again() -> None:
     (child,) = children()
-    assert "/dev/fuse" not in [os.readlink(fd) for fd in Path(f"/proc/{child}/fd").glob("*") if fd.exists()]
+    stop(child)  # its last call may still close files
+    assert "/dev/fuse" not in [os.readlink(fd) for fd in Path(f"/proc/{child}/fd").glob("*")]
     os.kill(int(child), signal.SIGKILL)
     check_view("t", "mnt/t-0/values")
     assert children() not in ([], [child])
@@ -191,6 +216,8 @@ check_quiet()
 check_coalesced()
 check_sizes()
 check_sendfile()
+if KIND == "store" and SENDFILE_USES_PAGES:
+    check_sendfile_without_child()
 check_child_again()
 if KIND == "cluster":
     check_forgotten_directory()
