@@ -92,3 +92,7 @@ class Output:
     def expect(self, want: bytes, who: object) -> None:
         until(lambda: len(self.read()) >= len(want), lambda: (who, self.text[-300:]))
         assert self.text == want, (who, self.text[:300], want[:300])
+
+
+def children() -> list[str]:
+    return [pid for task in Path(f"/proc/{status()['pid']}/task").iterdir() for pid in (task / "children").read_text().split()]

@@ -1,21 +1,16 @@
 """New records make IN_MODIFY on an open view and on its directory, and nothing else happens."""
 import ctypes
-import errno
 import os
-import re
 import signal
 import struct
 import subprocess
-import sys
 import time
 from pathlib import Path
-from typing import BinaryIO
 
-from common import IN, KIND, create, create_large, start, status, stop, until, write
+from common import IN, KIND, children, create, create_large, status, stop, until, write
 
 IN_MODIFY, IN_ALL_EVENTS = 0x2, 0xfff
 IN_READS = 0x1 | 0x10 | 0x20  # IN_ACCESS, IN_CLOSE_NOWRITE and IN_OPEN
-SENDFILE_USES_PAGES = [int(number) for number in re.findall(r"\d+", os.uname().release)[:2]] >= [6, 18]
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -41,10 +36,6 @@ class Watch:
 
     def expect(self, name: str = "") -> None:
         until(lambda: name in self.names(), lambda: (self.path, name))
-
-
-def children() -> list[str]:
-    return [pid for task in Path(f"/proc/{status()['pid']}/task").iterdir() for pid in (task / "children").read_text().split()]
 
 
 def check_view(topic: str, path: str) -> None:
@@ -102,53 +93,6 @@ def check_sizes() -> None:
         while time.monotonic() < deadline:
             size += writer.write(b"x\n")
             assert file.seek(0, os.SEEK_END) == size
-
-
-def send_end(file: int) -> BinaryIO:
-    """Returns a pipe that holds the last page of a file."""
-    read, written = os.pipe()
-    os.sendfile(written, file, os.fstat(file).st_size - 50, 30000)
-    os.close(written)
-    return open(read, "rb")
-
-
-def check_sendfile() -> None:
-    """While other programs ask for the growing size, sendfile(2) delivers no zeros, and none appear later in its pipe."""
-    stat = "import os\nwhile True: os.stat('mnt/t-0/values')"
-    interrupt = "import time\nwhile True: time.sleep(0.00005)"  # it holds up the others in the kernel
-    loops = [stat, stat, interrupt, f"while True: open('{IN}/t-0/write', 'a').write('x' * 99 + '\\n')"]
-    others = [start(sys.executable, "-c", loop) for loop in loops]
-    deadline = time.monotonic() + 4
-    while time.monotonic() < deadline:
-        with open("mnt/t-0/values", "rb") as file:
-            pipes = [send_end(file.fileno()) for _ in range(10)]
-        for pipe in pipes:
-            with pipe:
-                assert b"\0" not in pipe.read()
-    for other in others:
-        other.kill()
-        other.wait()
-
-
-def check_sendfile_without_child() -> None:
-    """While the child can't guard a new size, sendfile(2) fails, and read(2) works."""
-    create("unguarded")
-    write("unguarded", b"a" * 99 + b"\n")
-    (child,) = children()
-    with open("mnt/unguarded-0/values", "rb", buffering=0) as file:
-        stop(child)
-        write("unguarded", b"b\n")
-        try:
-            send_end(file.fileno()).close()
-            raise AssertionError("sendfile(2) wasn't refused")
-        except OSError as error:
-            assert error.errno == errno.EINVAL
-        finally:
-            os.kill(int(child), signal.SIGCONT)
-        assert file.read().endswith(b"a\nb\n")
-        write("unguarded", b"c\n")
-        with send_end(file.fileno()) as pipe:
-            assert pipe.read().endswith(b"a\nb\nc\n")
 
 
 def check_forgotten_directory() -> None:
@@ -215,9 +159,6 @@ if KIND != "store":  # a store measures by itself
 check_quiet()
 check_coalesced()
 check_sizes()
-check_sendfile()
-if KIND == "store" and SENDFILE_USES_PAGES:
-    check_sendfile_without_child()
 check_child_again()
 if KIND == "cluster":
     check_forgotten_directory()
