@@ -43,14 +43,15 @@ def check_stopped_child() -> None:
     create("unguarded")
     write("unguarded", b"a" * 99 + b"\n")
     with open("mnt/unguarded-0/values", "rb", buffering=0) as file:
+        os.fstat(file.fileno())  # in a cluster, that is the first size
         write("unguarded", b"a\n")
         os.fstat(file.fileno())
         (child,) = children()
         stop(child)
         write("unguarded", b"b\n")
         try:
-            send_end(file.fileno()).close()
-            raise AssertionError("sendfile(2) wasn't refused")
+            with send_end(file.fileno()) as pipe:
+                assert not SENDFILE_USES_PAGES and pipe.read().endswith(b"a\nb\n")
         except OSError as error:
             assert error.errno == errno.EINVAL
         finally:
@@ -65,5 +66,5 @@ if sys.argv[1] == "zeros":
     create("t")
     write("t", b"a" * 99 + b"\n")
     check_zeros()
-elif SENDFILE_USES_PAGES:
+else:
     check_stopped_child()
