@@ -135,7 +135,9 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	raw := gofs.NewNodeFS(m.root, &gofs.Options{
 		NullPermissions: true, UID: opts.UID, GID: opts.GID,
 	})
-	m.kernel = kernel.New(raw, m.root.EmbeddedInode(), kernel.Options{IsCluster: m.info.Slow(), IsBucket: m.isBucket, Panicked: m.panicked})
+	m.kernel = kernel.New(raw, m.root.EmbeddedInode(), kernel.Options{
+		IsCluster: m.info.Slow(), IsBucket: m.isBucket, Panicked: m.panicked, Log: m.log,
+	})
 	m.measuring.limits = diskLimits
 	if m.info.Slow() || m.isBucket {
 		m.measuring.limits = networkLimits

@@ -24,7 +24,7 @@ func (f *FS) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrO
 			f.Nodes.cache(r.node, r.use, out)
 		}
 		if status == fuse.OK && r.Growth != NoGrowth {
-			f.prepareForSize(r, r.node, &out.Attr)
+			return f.prepareForSize(r, r.node, &out.Attr)
 		}
 		return status
 	})

@@ -44,6 +44,10 @@ func (f *FS) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.Rea
 	r.NoWait = in.Flags&syscall.O_NONBLOCK != 0
 	r.FillsPages = in.ReadFlags&fuse.READ_LOCKOWNER == 0 // the kernel names the owner only for read(2)
 	if r.FillsPages && f.child != nil {
+		if f.Nodes.mayGetZeros(r.node) && r.Thread().Splices() {
+			f.Metrics.count(r.op, fuse.EINVAL)
+			return nil, fuse.EINVAL
+		}
 		f.Nodes.countPageRead(r.node)
 	}
 	var room *[]byte
@@ -61,10 +65,6 @@ func (f *FS) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.Rea
 	})
 	if status != fuse.OK {
 		return nil, status
-	}
-	if r.FillsPages && f.Nodes.mayGetZeros(r.node) && r.Thread().Splices() {
-		result.Done()
-		return nil, fuse.EINVAL
 	}
 	if result.Size() == 0 { // go-fuse wouldn't free it
 		result.Done()

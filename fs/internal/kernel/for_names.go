@@ -24,6 +24,12 @@ func (f *FS) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out 
 		f.Nodes.add(r.use, name, out, 0)
 		r.undo = func() { f.Forget(out.NodeId, 1) }
 		f.noteForChild(r, name, out)
+		if r.Growth != NoGrowth {
+			status = f.prepareForSize(r, out.NodeId, &out.Attr)
+		}
+		if status != fuse.OK {
+			r.undo()
+		}
 		return status
 	})
 }
@@ -36,7 +42,6 @@ func (f *FS) noteForChild(r *Request, name string, out *fuse.EntryOut) {
 		f.Nodes.addDir(r.node, name, out)
 	case r.Growth != NoGrowth:
 		f.Nodes.addGrowing(r.node, name, out)
-		f.prepareForSize(r, out.NodeId, &out.Attr)
 	}
 }
 

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -46,6 +47,8 @@ type Options struct {
 	IsBucket bool
 	// Panicked reports the panic of a job, and returns its status.
 	Panicked func(cause any) fuse.Status
+	// Log gets the child's failures.
+	Log *slog.Logger
 }
 
 // New returns the FS for a tree from gofs.NewNodeFS, and its root.

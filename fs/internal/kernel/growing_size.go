@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -19,6 +20,12 @@ import (
 //     zeros text, even in a pipe. klogfs can't tell when a program is past that step, but the child reports the end of its call.
 //   - The kernel ignores an answer if it has taken another one during the request, such as that for an event. lseek(2) would
 //     miss the newest records, and mmap(2) would fail for them. The child checks that the kernel has taken the size.
+
+// A program waits for these calls of the child.
+const (
+	resizeLimit = time.Second
+	dropLimit   = 10 * time.Second // it waits for the pages that are being read, and its failure is the program's
+)
 
 // sizeInKernel is what klogfs knows about the kernel's copy of a node.
 type sizeInKernel struct {
@@ -53,14 +60,19 @@ func (k *Nodes) mayGetZeros(id uint64) bool {
 	return n != nil && n.isUnguarded
 }
 
-// prepareForSize waits until the kernel can get the attributes of a growing node. A child that is stuck or dead doesn't fail
-// the request. Then Read refuses sendfile(2), and programs go on with read(2).
-func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) {
+// prepareForSize waits until the kernel can get the attributes of a growing node. If the child is stuck, Read refuses
+// sendfile(2), and programs go on with read(2). Cached pages are sent without a Read, so with those the request fails.
+func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) fuse.Status {
 	n, reads := f.Nodes.outdatedPages(r, id, attr.Size)
 	if n == nil {
-		return
+		return fuse.OK
 	}
-	if reads > 0 && f.dropPages(n) == nil {
+	if reads > 0 {
+		if err := f.dropPages(n); err != nil {
+			f.opts.Log.Error("stat fails: klogfs-inotify can't drop the cached pages of a view that has grown; close the view",
+				slog.String("name", n.file.name), slog.Any("cause", err))
+			return fuse.EIO
+		}
 		f.Nodes.notePagesDropped(n, reads)
 	}
 	if f.Nodes.noteAnswer(r, n, attr) {
@@ -68,6 +80,7 @@ func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) {
 		defer func() { f.Nodes.endResizing(r, n, isDone) }()
 		isDone = f.resize(n, attr.Size) == nil
 	}
+	return fuse.OK
 }
 
 // isOpen reports whether anything but a request uses a node. The caller must hold mu.
@@ -101,9 +114,9 @@ func (k *Nodes) outdatedPages(r *Request, id, size uint64) (n *growingNode, read
 }
 
 func (f *FS) dropPages(n *growingNode) error {
-	ctx, cancel := briefly()
+	ctx, cancel := context.WithTimeout(context.Background(), timelimit.Of(dropLimit))
 	defer cancel()
-	return f.withAlias(alias{n, touch.Open}, func(c touch.Call) error { return f.child.Do(ctx, c) })
+	return f.insist(ctx, alias{n, touch.Open}, 0)
 }
 
 func (k *Nodes) notePagesDropped(n *growingNode, reads uint64) {
@@ -130,9 +143,8 @@ func (k *Nodes) noteAnswer(r *Request, n *growingNode, attr *fuse.Attr) bool {
 }
 
 // resize lets the child look up a node until the kernel has its size.
-func (f *FS) resize(n *growingNode, size uint64) (err error) {
-	const attempts = 3 // an answer that was on its way can spoil the first
-	ctx, cancel := briefly()
+func (f *FS) resize(n *growingNode, size uint64) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timelimit.Of(resizeLimit))
 	defer cancel()
 	if n.timeSet != nil { // the kernel takes the size in that answer, however old it is
 		select {
@@ -141,8 +153,14 @@ func (f *FS) resize(n *growingNode, size uint64) (err error) {
 			return ctx.Err()
 		}
 	}
+	return f.insist(ctx, alias{n, touch.CheckSize}, size)
+}
+
+// insist repeats a call that fails: the child may have just died, and an answer that was on its way can spoil a new size.
+func (f *FS) insist(ctx context.Context, a alias, size uint64) (err error) {
+	const attempts = 3
 	for range attempts {
-		err = f.withAlias(alias{n, touch.CheckSize}, func(c touch.Call) error {
+		err = f.withAlias(a, func(c touch.Call) error {
 			c.Size = size
 			return f.child.Do(ctx, c)
 		})
@@ -166,9 +184,4 @@ func (k *Nodes) awaitSize(n *growingNode) {
 	for n != nil && n.isResizing {
 		k.resized.Wait()
 	}
-}
-
-// briefly limits a call for which a program waits.
-func briefly() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), timelimit.Of(time.Second))
 }

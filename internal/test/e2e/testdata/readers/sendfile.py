@@ -1,10 +1,12 @@
 """sendfile(2) of a growing view delivers its text, or fails."""
 import errno
+import mmap
 import os
 import re
 import signal
 import sys
 import time
+from pathlib import Path
 from typing import BinaryIO
 
 from common import IN, children, create, start, stop, write
@@ -18,6 +20,15 @@ def send_end(file: int) -> BinaryIO:
     os.sendfile(written, file, os.fstat(file).st_size - 50, 30000)
     os.close(written)
     return open(read, "rb")
+
+
+def is_refused(file: int) -> bool:
+    try:
+        send_end(file).close()
+    except OSError as error:
+        assert error.errno == errno.EINVAL
+        return True
+    return False
 
 
 def check_zeros() -> None:
@@ -50,16 +61,35 @@ def check_stopped_child() -> None:
         stop(child)
         write("unguarded", b"b\n")
         try:
-            with send_end(file.fileno()) as pipe:
-                assert not SENDFILE_USES_PAGES and pipe.read().endswith(b"a\nb\n")
-        except OSError as error:
-            assert error.errno == errno.EINVAL
+            assert is_refused(file.fileno()) == SENDFILE_USES_PAGES
+            write("unguarded", b"b\n")
+            assert os.fstat(file.fileno()).st_size == 106  # the refusal has cached no page
         finally:
             os.kill(int(child), signal.SIGCONT)
-        assert file.read().endswith(b"a\nb\n")
+        assert file.read().endswith(b"a\nb\nb\n")
         write("unguarded", b"c\n")
         with send_end(file.fileno()) as pipe:
-            assert pipe.read().endswith(b"a\nb\nc\n")
+            assert pipe.read().endswith(b"a\nb\nb\nc\n")
+
+
+def check_cached_pages() -> None:
+    """While the child can't drop a page with the old end, the size doesn't rise."""
+    create("cached")
+    write("cached", b"a\n")
+    with open("mnt/cached-0/values", "rb", buffering=0) as file:
+        with mmap.mmap(file.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ) as mapped:
+            assert mapped[:] == b"a\n"
+        (child,) = children()
+        stop(child)
+        write("cached", b"b\n")
+        try:
+            raise AssertionError(os.fstat(file.fileno()))
+        except OSError as error:
+            assert error.errno == errno.EIO
+        finally:
+            os.kill(int(child), signal.SIGKILL)
+        assert "can't drop the cached pages" in Path("log").read_text()
+        assert os.fstat(file.fileno()).st_size == 4  # with a new child
 
 
 if sys.argv[1] == "zeros":
@@ -68,3 +98,4 @@ if sys.argv[1] == "zeros":
     check_zeros()
 else:
     check_stopped_child()
+    check_cached_pages()
