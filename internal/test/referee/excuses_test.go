@@ -1,6 +1,7 @@
 package referee
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
@@ -17,8 +18,9 @@ const noOffsetForTime = "no offset for that time"
 const brokerFindsNothing = "the original broker finds no record by that time"
 
 // excuse returns why a fault is the client's or Kafka's, or "" if klogfs is to blame.
-func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expectation, got *result, f *fault) string {
+func (r *run) excuse(t *testing.T, g *reading, x *expectation, got *result, f *fault) string {
 	t.Helper()
+	o, rd, q := g.outlet, g.reader, g.question
 	isOriginalBroker := o.isKafka && o == r.original
 	misjudges := f.kind == wrongOutcome || f.kind == stopped && x.lacksOnlyTransactions(f.at)
 	stumbles := f.kind == stopped || f.kind == wentBack
@@ -42,8 +44,25 @@ func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expect
 		if rd.failsInCleanedBatches && strings.Contains(got.Error, "again and again") && slices.ContainsFunc(headers, isInCleaned) {
 			return "a batch without its last records"
 		}
+		if mayFail && !slices.Equal(headers, g.headersBefore[x.log]) { // the batch at which it has failed may be gone
+			return "the log was cleaned during the read"
+		}
 	}
 	return ""
+}
+
+// noteHeaders keeps the batches of the logs in which the reader may need an excuse. It must be called before the read.
+func (g *reading) noteHeaders(ctx context.Context) (err error) {
+	g.headersBefore = map[*log][]batch.Header{}
+	if !g.reader.failsAtEmptyBatches || g.outlet.isRenumbered() {
+		return nil
+	}
+	for _, x := range filter(g.expected, func(x *expectation) bool { return x.log.compacted }) {
+		if g.headersBefore[x.log], err = fetchHeaders(ctx, g.outlet.client, x.log); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // A tally counts a reader's reads of partitions, and those that were excused as its own fault.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"klogfs/batch"
 )
 
 // A reading is a question that was put to a reader on a route.
@@ -14,6 +16,8 @@ type reading struct {
 	reader   *reader
 	question *question
 	expected []*expectation
+	// headersBefore tells whether a cleaner has changed a log during the read.
+	headersBefore map[*log][]batch.Header
 
 	// done is closed when the reader has answered.
 	done    chan struct{}
@@ -68,7 +72,8 @@ func (r *run) begin(o *outlet, rd *reader, q *question) *reading {
 		defer close(g.done)
 		ctx, cancel := context.WithTimeout(r.t.Context(), time.Duration(req.Seconds)*time.Second)
 		defer cancel()
-		if len(req.Parts) > 0 {
+		g.err = g.noteHeaders(ctx)
+		if g.err == nil && len(req.Parts) > 0 {
 			g.results, g.err = rd.read(ctx, req)
 		}
 		g.hung = ctx.Err() != nil
@@ -94,7 +99,7 @@ func (r *run) judge(t *testing.T, g *reading) {
 		f := x.judge(&g.results[i], r.clock)
 		if f == nil {
 			r.verdicts[name]["right"]++
-		} else if excuse := r.excuse(t, g.outlet, g.reader, g.question, x, &g.results[i], f); excuse != "" {
+		} else if excuse := r.excuse(t, g, x, &g.results[i], f); excuse != "" {
 			r.verdicts[name]["excused, "+excuse]++
 			if excuse != brokerFindsNothing {
 				count.excused++
