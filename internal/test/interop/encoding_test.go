@@ -70,7 +70,7 @@ func testAvroLibrary(t *testing.T, kafka *kafkatest.Kafka, sh clusterShell) {
 
 // testGlue reads what AWS Glue's library writes. It numbers Protobuf's messages by their names, also nested ones and those of maps.
 func testGlue(t *testing.T, sh clusterShell) {
-	java := kafkatest.RequireJars(t, "software.amazon.glue", "schema-registry-serde", "1.1.25")
+	java := kafkatest.RequireJars(t, "software.amazon.glue", "schema-registry-serde", "1.1.27")
 	avsc, proto := filepath.Join(sh.dir, "visit.avsc"), filepath.Join(sh.dir, "visit.proto")
 	fixture.WriteFile(t, avsc, []byte(`{"type":"record","name":"Visit","fields":[{"name":"page","type":"string"}]}`))
 	fixture.WriteFile(t, proto, []byte(`syntax = "proto3"; package web; message Visit { string page = 1; }
@@ -85,7 +85,7 @@ func testGlue(t *testing.T, sh clusterShell) {
 
 func testStreams(t *testing.T, kafka *kafkatest.Kafka, sh clusterShell) {
 	java := kafka.Plus(kafkatest.RequireJars(t, "org.apache.kafka", "kafka-streams", kafkatest.Version)).
-		Plus(kafkatest.RequireJars(t, "org.apache.kafka", "connect-mirror-client", "4.3.1"))
+		Plus(kafkatest.RequireJars(t, "org.apache.kafka", "connect-mirror-client", "4.3.2"))
 	sh.run(`for t in mirrormaker streams.{numbers,time,session,store}; do klogfs topic create $KAFKA --topic $t; done`)
 	java.Run(t, "testdata/schemas/Streams.java", sh.server)
 	sh.check(`klogfs cat --format jsonl $KAFKA mirrormaker | jq -c .decoded`, "null\nnull")

@@ -17,16 +17,13 @@ const exampleFixtures = "../../../examples/fixtures/"
 func TestFixtureForPytest(t *testing.T) {
 	t.Parallel()
 	checkFixture(t, "1 passed", func() *exec.Cmd {
-		cmd := kafkatest.Python(t, "testdata/fixtures/run_pytest.py", exampleFixtures+"pytest")
-		python, _ := runProgram(t, 0, "python3", "-c", "import sys; print(sys.executable, end='')")
-		cmd.Path, cmd.Args[0] = python, python // python3 may be a script that needs PATH
-		return cmd
+		return kafkatest.Python(t, "testdata/fixtures/run_pytest.py", exampleFixtures+"pytest")
 	})
 }
 
 func TestFixtureForJUnit(t *testing.T) {
 	t.Parallel()
-	junit := kafkatest.RequireJars(t, "org.junit.platform", "junit-platform-console-standalone", "1.13.4")
+	junit := kafkatest.RequireJars(t, "org.junit.platform", "junit-platform-console-standalone", "6.1.3")
 	classes := kafkatest.Require(t).Plus(junit).WithPlugin(t, exampleFixtures+"junit/Klogfs.java", exampleFixtures+"junit/OrdersTest.java")
 	checkFixture(t, " 1 tests successful", func() *exec.Cmd {
 		return classes.Command(t, "org.junit.platform.console.ConsoleLauncher", "execute", "--select-class", "OrdersTest")

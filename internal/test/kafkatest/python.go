@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"klogfs/internal/test/fixture"
@@ -23,12 +24,22 @@ func Python(tb testing.TB, program string, args ...string) *exec.Cmd {
 	if err != nil {
 		fixture.Missing(tb, "pip", err.Error())
 	}
+	python, err := interpreter()
+	if err != nil {
+		tb.Fatal(err)
+	}
 	// -S leaves out the packages of the system, and -B writes no files into the source tree.
-	cmd := exec.CommandContext(tb.Context(), "python3", append([]string{"-S", "-B", program}, args...)...)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+dir, "PYTHONUTF8=1")
+	cmd := exec.CommandContext(tb.Context(), python, append([]string{"-S", "-B", program}, args...)...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+dir, "PYTHONUTF8=1", "PATH="+filepath.Dir(python)+":"+os.Getenv("PATH"))
 	cmd.SysProcAttr = killedWithParent()
 	return cmd
 }
+
+// interpreter returns the Python for which the packages are installed. Outside the source tree, .python-version doesn't choose it.
+var interpreter = sync.OnceValues(func() (string, error) {
+	path, _, err := run(context.Background(), "python3", "-c", "import sys; print(sys.executable, end='')")
+	return string(path), err
+})
 
 // installPackages returns the directory with the packages of a requirements file, and downloads them if necessary.
 func installPackages(requirements string) (string, error) {
