@@ -56,8 +56,8 @@ func TestParseJSON(t *testing.T) {
 	for text, want := range map[string]string{
 		" \n":                          "the file is empty",
 		"[]":                           "line 1: the file is an array; write an object in { }",
-		"{\n\"List\":[{\"N\":\"1\"}]}": `line 2: the field "List.N" is a string; write a whole number of up to 32 bits, without quotes`,
-		`{"List":[{"N":1.5}]}`:         `line 1: the field "List.N" is 1.5; write a whole number`,
+		"{\n\"List\":[{\"N\":\"1\"}]}": `line 2: the field "List.0.N" is a string; write a whole number of up to 32 bits, without quotes`,
+		`{"List":[{"N":1.5}]}`:         `line 1: the field "List.0.N" is 1.5; write a whole number`,
 		"{\"List\":[\n{},\n]}":         "line 3: not JSON",
 	} {
 		if err := ParseJSON([]byte(text), &v); err == nil || !strings.HasPrefix(err.Error(), want) {

@@ -2,9 +2,8 @@ package avro
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/value"

@@ -1,10 +1,9 @@
 package avro
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"klogfs/internal/schema/value"
 )

@@ -36,7 +36,7 @@ func newLibrary(t testing.TB, d *decoder) library {
 func (l library) compare(t testing.TB, data []byte) {
 	t.Helper()
 	got, w := decode(l.decoder, data), schema.NewWriter(nil, schema.Payload{Data: data})
-	if _, err := measure(&w, l.root, data); err != nil && !errors.Is(err, errPaddedInt) && !errors.Is(err, errTooManyEmpty) {
+	if _, err := measure(&w, l.root, data); err != nil && !errors.Is(err, errPaddedInt) {
 		return // the library is more lenient, and has no limit for the number of values
 	}
 	var row map[string]any

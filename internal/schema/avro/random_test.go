@@ -104,15 +104,31 @@ func TestAgreesWithLibrary(t *testing.T) {
 
 // TestLongArrays checks which arrays may have only maxEmpty elements in all of their blocks.
 func TestLongArrays(t *testing.T) {
-	for text, element := range map[string][]byte{
-		array(`"null"`): nil, array(fixed(0, "")): nil, array(record("R", record("S"))): nil, array(`["null"]`): {0},
-		mapOf(`"null"`): {0}, record("R", array(`"R"`)): {0}, record("R", array(record("S", `"R"`))): {0},
-		record("R", `"null"`, array(`"R"`)): {0}, record("R", array(`["null","R"]`)): {0}, array(record("R", mapOf(`["null","R"]`))): {0},
-		array(record("R", `"int"`, array(`"R"`))): {0, 0},
+	for _, test := range []struct {
+		schema   string
+		element  []byte
+		isCapped bool
+	}{
+		{array(`"null"`), nil, true},
+		{array(fixed(0, "")), nil, true},
+		{array(record("R", record("S"))), nil, true},
+		{array(`["null"]`), []byte{0}, false},
+		{mapOf(`"null"`), []byte{0}, false},
+		{record("R", array(`"R"`)), []byte{0}, true},
+		{record("R", array(record("S", `"R"`))), []byte{0}, true},
+		{record("R", `"null"`, array(`"R"`)), []byte{0}, true},
+		{record("R", array(`["null","R"]`)), []byte{0}, false},
+		{array(record("R", mapOf(`["null","R"]`))), []byte{0}, true},
+		{array(record("R", `"int"`, array(`"R"`))), []byte{0, 0}, false},
 	} {
-		l := newLibrary(t, compile(t, text).(*decoder))
+		l := newLibrary(t, compile(t, test.schema).(*decoder))
 		for _, count := range []int{maxEmpty - 1, maxEmpty} {
-			l.compare(t, slices.Concat(long(1), element, block(count, element...)))
+			data := slices.Concat(long(1), test.element, block(count, test.element...))
+			l.compare(t, data)
+			got := decode(l.decoder, data)
+			if isRefused := got == "error: "+errTooManyEmpty.Error(); isRefused != (test.isCapped && count == maxEmpty) {
+				t.Errorf("%s with %d elements: got %.100s", test.schema, count+1, got)
+			}
 		}
 	}
 }

@@ -43,8 +43,8 @@ func (w walker) visit(n *node, depth int) error {
 	return nil
 }
 
-// isEmpty reports whether a value takes no bytes. Like github.com/twmb/avro, it judges a record that is still being defined
-// by its fields so far, and keeps that answer. Another answer would change the text of some records, see format.Version.
+// isEmpty reports whether a value takes no bytes. It judges a record that is still being defined by its fields so far,
+// and keeps that answer. Another answer would change the text of some records, see format.Version.
 func (w walker) isEmpty(n *node) bool {
 	empty, known := w.empty[n]
 	if known || n.kind != kindRecord && n.kind != kindUnion {

@@ -2,12 +2,11 @@ package value
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"klogfs/internal/base/diagnose"
 )

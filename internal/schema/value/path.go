@@ -1,11 +1,10 @@
 package value
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // A PathError says where a value doesn't fit.

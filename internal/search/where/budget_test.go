@@ -35,6 +35,7 @@ func TestHugeValues(t *testing.T) {
 		`("y" * 1e6) as $y | "x" * 1e3 | gsub("x"; $y)`)
 	for _, last := range []string{
 		`tojson`, `"\(.)"`, `@base64`, `@base64d`, `@uri "\(.)"`, `@html`, `@sh`, `format("json")`, `join("")`, `error`, `{a: .} | halt_error`, `error(.)`,
+		`@text`, `@json[:1]`, `@base32`, `{"\(.)": 1}`, `. as $v | {} | ."\($v)"`,
 	} {
 		checkStopped(t, leastSteps, "a value of more than", `reduce range(99) as $i ("x" * 99999; [., .]) | `+last)
 	}

@@ -27,15 +27,10 @@ func builtinsFor(q *gojq.Query) ([]*gojq.FuncDef, error) {
 	if err != nil {
 		return nil, err
 	}
-	isCalled := map[string]bool{"tostring": true, "tojson": true} // by interpolations and formats
+	isCalled := map[string]bool{}
 	note := func(node any) {
-		switch node := node.(type) {
-		case *gojq.Func:
-			isCalled[node.Name] = true
-		case *gojq.Term:
-			isCalled[formatFunction(node.Format)] = true
-		case *gojq.String:
-			isCalled[formatFunction(node.Format)] = true
+		if f, ok := node.(*gojq.Func); ok {
+			isCalled[f.Name] = true
 		}
 	}
 	eachNode(reflect.ValueOf(q), note)
@@ -49,6 +44,3 @@ func builtinsFor(q *gojq.Query) ([]*gojq.FuncDef, error) {
 	slices.Reverse(needed)
 	return needed, nil
 }
-
-// formatFunction returns the function that gojq calls for a format such as @base64.
-func formatFunction(format string) string { return strings.Replace(format, "@", "_to", 1) }

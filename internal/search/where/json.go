@@ -2,11 +2,10 @@ package where
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"math/big"
 	"slices"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"klogfs/internal/schema"
 )

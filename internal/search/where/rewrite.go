@@ -28,6 +28,8 @@ func rewrite(q *gojq.Query) {
 		case *gojq.Term:
 			rewriteTerm(node)
 			rewriteIndexes(node)
+		case *gojq.String:
+			rewriteInterpolations(node)
 		}
 	})
 }
@@ -83,7 +85,26 @@ func rewriteTerm(t *gojq.Term) {
 	case t.Type == gojq.TermTypeUnary && t.Unary.Op == gojq.OpSub && t.Unary.Term.Type != gojq.TermTypeNumber:
 		negative := piped(&gojq.Query{Term: t.Unary.Term}, call("_where_negate"))
 		*t = parenthesized(negative, t.SuffixList)
+	case t.Type == gojq.TermTypeFormat:
+		format := &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeFormat, Format: t.Format}}
+		*t = parenthesized(piped(filterBefore(t.Format), format), t.SuffixList)
 	}
+}
+
+func rewriteInterpolations(s *gojq.String) {
+	for _, part := range s.Queries {
+		if part.Term.Str == nil {
+			*part.Term = parenthesized(piped(part.Term.Query, filterBefore(s.Format)), nil)
+		}
+	}
+}
+
+// filterBefore returns the filter for the input of a format such as @base64. Unlike a function, a format can't get a wrapper.
+func filterBefore(format string) *gojq.Query {
+	if format == "" || format == "@text" {
+		return call("_where_ordinary")
+	}
+	return call("_where_checked")
 }
 
 func call(name string, arguments ...*gojq.Query) *gojq.Query {

@@ -6,12 +6,11 @@ import (
 	"github.com/itchyny/gojq"
 )
 
-// rewriteIndexes changes each TERM[INDEX] with a computed index to INDEX as $i | TERM | .[$i], for two reasons. An index that is
-// an array must be compared with elements in our way. And in TERM[INDEX]?, gojq would give INDEX the output of TERM, unlike jq.
+// rewriteIndexes changes each TERM[INDEX] with a computed index to INDEX as $i | TERM | .[$i], because an index that is
+// an array must be compared with elements in our way.
 func rewriteIndexes(t *gojq.Term) {
 	if t.Type == gojq.TermTypeIndex && isComputed(t.Index) {
-		identity := &gojq.Term{Type: gojq.TermTypeIdentity}
-		*t = parenthesized(lookUp(identity, *t.Index, nil), t.SuffixList)
+		*t = gojq.Term{Type: gojq.TermTypeIdentity, SuffixList: slices.Insert(t.SuffixList, 0, &gojq.Suffix{Index: t.Index})}
 	}
 	for {
 		i := slices.IndexFunc(t.SuffixList, func(s *gojq.Suffix) bool { return isComputed(s.Index) })

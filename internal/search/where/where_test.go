@@ -198,6 +198,13 @@ func TestShortcuts(t *testing.T) {
 	}
 }
 
+func TestOptionalIndexGoesOnAfterAnError(t *testing.T) {
+	m := matcher(t, `.value | [.[0, "a"]?] == [1]`)
+	if matches, err := m.Match(t.Context(), &batch.Record{Value: []byte(`{"a":1}`)}); !matches {
+		t.Errorf("got no match and %v", err)
+	}
+}
+
 // TestAgainstJQ compares which records random expressions select here and in the program jq.
 func TestAgainstJQ(t *testing.T) {
 	fixture.Require(t, "jq")

@@ -28,9 +28,9 @@ func wrappers() []wrapper {
 		},
 		{"range fma", ".", []string{asNumber, asNumber, asNumber}},
 
-		// These can make a huge value in one step. The names with _to are those of formats such as @base64.
+		// These can make a huge value in one step.
 		{"tostring", "_where_ordinary", nil},
-		{"tojson flatten _tohtml _touri _tourid _tocsv _totsv _tosh _tobase64 _tobase64d", "_where_checked", nil},
+		{"tojson flatten", "_where_checked", nil},
 		{"flatten format", "_where_checked", []string{"."}},
 		{"transpose", "_where_matrix", nil},
 		{"setpath", ".", []string{"_where_path", "."}},

@@ -13,7 +13,7 @@ import (
 
 // module has packages with tests that pass, are skipped, fail, hang, and do not compile.
 var module = map[string]string{
-	"go.mod": "module m\n\ngo 1.26\n",
+	"go.mod": "module m\n\ngo 1.27\n",
 	"ok/m_test.go": `package m
 import "testing"
 func TestPass(t *testing.T) { t.Log("quiet"); t.Attr("manual", "7 words") }

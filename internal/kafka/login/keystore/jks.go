@@ -2,6 +2,8 @@ package keystore
 
 import (
 	"bytes"
+	"crypto/sha1"
+	"slices"
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 )
@@ -9,7 +11,12 @@ import (
 // readJKS trusts what Java trusts: the trusted entries, and the first certificate of each key.
 func (s *Store) readJKS(data []byte, password string) error {
 	store := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
-	if err := store.Load(bytes.NewReader(data), []byte(password)); err != nil && (password != "" || len(store.Aliases()) == 0) {
+	r := bytes.NewReader(data)
+	err := store.Load(r, []byte(password))
+	if end := len(data) - r.Len(); err != nil && password == "" && end > sha1.Size {
+		err = store.Load(bytes.NewReader(withChecksum(data[:end-sha1.Size])), nil)
+	}
+	if err != nil {
 		return ErrPassword
 	}
 	for _, alias := range store.Aliases() {
@@ -33,4 +40,11 @@ func (s *Store) readJKS(data []byte, password string) error {
 		})
 	}
 	return nil
+}
+
+// withChecksum returns the content of a JKS store with the checksum for an empty password. The library can't ignore a checksum.
+func withChecksum(content []byte) []byte {
+	const salt = "Mighty Aphrodite" // a constant of the format
+	sum := sha1.Sum(slices.Concat([]byte(salt), content))
+	return slices.Concat(content, sum[:])
 }
