@@ -36,7 +36,10 @@ for file in "${names[@]}"; do
 		flake8 --max-line-length 130 "./$file" || status=1
 		mypy --strict --no-error-summary --follow-imports silent --ignore-missing-imports --cache-dir /dev/null "./$file" || status=1
 		;;
-	javascript) npx --yes --ignore-scripts eslint@8.57.1 --no-eslintrc --config "$(dirname "$0")/eslint.json" "./$file" || status=1 ;;
+	javascript)
+		npx --yes --ignore-scripts -p eslint@10.17.0 -p @eslint/js@10.0.1 -p globals@17.16.0 \
+			eslint --config "$(dirname "$0")/eslint.config.js" "./$file" || status=1
+		;;
 	*) continue ;;
 	esac
 	linted=$((linted + 1))
