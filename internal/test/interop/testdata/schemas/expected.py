@@ -5,7 +5,6 @@ import io
 import json
 import math
 import struct
-import uuid
 from datetime import datetime, timedelta
 from decimal import Decimal
 
@@ -87,7 +86,7 @@ def avro(types, schema, v):
         case ["big", "decimal"]:
             return decimal(**fastavro.schemaless_reader(io.BytesIO(v), BIG_DECIMAL))
         case ["uuid"]:
-            return str(uuid.UUID(bytes=v) if schema["type"] == "fixed" else v)
+            return str(v)
         case ["duration"]:
             return duration(v)
         case ["date"]:
