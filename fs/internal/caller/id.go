@@ -21,6 +21,12 @@ func (id ID) IsVisible() bool {
 	return isVisible
 }
 
+// IsAlone reports whether a thread is known to be the only one of its process.
+func (id ID) IsAlone() bool {
+	_, isAlone := id.look()
+	return isAlone
+}
+
 // look is like IsVisible. It also reports whether the thread is the only one of its process.
 func (id ID) look() (isVisible, isAlone bool) {
 	const linksWithOneThread = 3

@@ -1,6 +1,7 @@
 package writing
 
 import (
+	"slices"
 	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -22,23 +23,30 @@ func (h *handle) hasTwin() bool {
 	if len(others) == 0 || h.by.Opener == 0 {
 		return false
 	}
-	hasOpened := false
-	for _, o := range others { // a file has no descriptor while another thread opens or closes it
-		if !o.idle.Load() && (o.by.Process == h.by.Process || o.by.Workers.Has(h.by.Opener)) {
-			return true
-		}
-		hasOpened = hasOpened || o.by.Process == h.by.Process
+	if slices.ContainsFunc(others, h.isBusyTwin) {
+		return true
 	}
+	hasOpened := slices.ContainsFunc(others, func(o *handle) bool { return o.by.Process == h.by.Process })
 	opener := nodeOpener{h.node.ID, h.by.Process, h.by.Mode}
 	const sameProcess = time.Second // IDs are used again
 	if !hasOpened && h.all.inheritedNothing.Within(sameProcess, opener) {
 		return false
 	}
 	open, _ := h.by.Search(h.by.Opener) // without a view of the descriptors, another node wouldn't help
-	if !open {
-		h.all.inheritedNothing.Add(opener)
+	if !open && hasOpened && !h.by.Opener.IsAlone() { // another thread may have moved the descriptor past the search
+		open, _ = h.by.Search(h.by.Opener)
 	}
-	return open
+	// During the search, another thread may have written to an idle file, and begun to close it.
+	if open || slices.ContainsFunc(others, h.isBusyTwin) {
+		return true
+	}
+	h.all.inheritedNothing.Add(opener)
+	return false
+}
+
+// isBusyTwin reports whether the opener's process is using another open file. That has no descriptor while a thread opens or closes it.
+func (h *handle) isBusyTwin(o *handle) bool {
+	return !o.idle.Load() && (o.by.Process == h.by.Process || o.by.Workers.Has(h.by.Opener))
 }
 
 // nodeOpener is a process that opens a node with a mode.
