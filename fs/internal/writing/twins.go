@@ -32,7 +32,7 @@ func (h *handle) hasTwin() bool {
 	if !hasOpened && h.all.inheritedNothing.Within(sameProcess, opener) {
 		return false
 	}
-	open, _ := h.by.Search(h.by.Opener) // without a view of the descriptors, another node wouldn't help
+	open, _ := h.by.Search(h.by.Opener)               // without a view of the descriptors, another node wouldn't help
 	if !open && hasOpened && !h.by.Opener.IsAlone() { // another thread may have moved the descriptor past the search
 		open, _ = h.by.Search(h.by.Opener)
 	}
