@@ -41,6 +41,8 @@ func testServedRegistry(t *testing.T, python *serializers, logDir string, writte
 
 // TestRegistryClients lets the clients of a registry register their schemas. Each produces one order to the topics avro, protobuf
 // and json. After a kill, klogfs must decode these with nothing but the store.
+//
+// The own tests of Confluent's Python client don't run here. The one that klogfs fails expects an old registry's HTTP status 500.
 func TestRegistryClients(t *testing.T) {
 	t.Parallel()
 	for name, client := range map[string]func(*testing.T) *exec.Cmd{
