@@ -5,6 +5,9 @@
 // Open returns a Store. Its CreateTopic creates a topic, and its Partition returns a partition, which
 // has methods to append and read records, also as text.
 //
+// Only the names that examples/library/main.go and logstore/example_test.go use are promised to other
+// programs. All other names of this module can change in any release, even if they are exported.
+//
 // This package manages the log directories and the topics, and runs retention and compaction. The
 // packages below it do the rest. A record passes through them in this order:
 //

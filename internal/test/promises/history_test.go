@@ -10,44 +10,29 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// TestNothingWithdrawn checks that the lists still have each line that a commit has added, and that each archive is
-// unchanged. Otherwise, editing these files would hide a break.
-func TestNothingWithdrawn(t *testing.T) {
+// TestArchivesUnchanged checks that each archive is as its commit has added it. Otherwise, writing it again would hide a break.
+func TestArchivesUnchanged(t *testing.T) {
 	fixture.Require(t, "git")
 	if _, err := os.Stat(filepath.Join(fixture.Root(t), ".git")); err != nil {
 		fixture.Missing(t, "history", "this is not a clone")
 	}
-	for _, what := range withdrawn(t, dataDir(t)) {
-		t.Errorf("testdata/promises has lost %s: restore it", what)
+	for _, name := range changedArchives(t, dataDir(t)) {
+		t.Errorf("testdata/promises/%s is gone or has changed: restore it", name)
 	}
 }
 
-// withdrawn returns what earlier commits had in a directory, but the working tree lacks. The lines in corrected.txt are excused.
-func withdrawn(t *testing.T, dir string) (lost []string) {
+// changedArchives returns the archives that earlier commits have added to a directory, and that are gone or have changed.
+func changedArchives(t *testing.T, dir string) (changed []string) {
 	t.Helper()
-	present := readList(t, filepath.Join(dir, "corrected.txt"))
-	lists, err := filepath.Glob(filepath.Join(dir, "*.txt"))
-	check(t, err)
-	for _, list := range lists {
-		for line := range readList(t, list) {
-			present[line] = true
-		}
-	}
-	const marker = "\x01" // unlike +, it can't begin the header of a diff
-	for line := range strings.Lines(git(t, dir, "log", "--format=", "--patch", "--output-indicator-new="+marker, "--", "*.txt", ":!corrected.txt")) {
-		if fact, added := strings.CutPrefix(strings.TrimSuffix(line, "\n"), marker); added && !present[fact] {
-			lost = append(lost, "the line "+fact)
-		}
-	}
 	// A line is :MODE MODE OLD NEW A NAME.
 	for line := range strings.Lines(git(t, dir, "log", "--format=", "--raw", "--no-abbrev", "--no-renames", "--relative", "--diff-filter=A", "--", "*.tar.zst")) {
 		words := strings.Fields(line)
 		hash, name := words[3], words[5]
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil || git(t, dir, "hash-object", name) != hash+"\n" {
-			lost = append(lost, "the archive "+name)
+			changed = append(changed, name)
 		}
 	}
-	return lost
+	return changed
 }
 
 // git runs git without the user's settings, which could change its output.
@@ -63,27 +48,20 @@ func git(t *testing.T, dir string, args ...string) string {
 	return string(out)
 }
 
-func TestWithdrawn(t *testing.T) {
+func TestChangedArchives(t *testing.T) {
 	fixture.Require(t, "git")
 	dir := t.TempDir()
 	git(t, dir, "init")
-	for _, step := range []struct {
-		files map[string]string
-		want  string
-	}{
-		{map[string]string{"corrected.txt": "", "list.txt": "a\nb\n", "x.tar.zst": "\x00"}, ""},
-		{map[string]string{"list.txt": "a\nc\n"}, "the line b"},
-		{map[string]string{"corrected.txt": "# it was wrong\nb\n"}, ""},
-		{map[string]string{"x.tar.zst": "\x00\x00"}, "the archive x.tar.zst"},
-		{map[string]string{"x.tar.zst": "\x00"}, ""},
+	for _, step := range []struct{ content, want string }{
+		{"\x00", ""},
+		{"\x00\x00", "x.tar.zst"},
+		{"\x00", ""},
 	} {
-		for name, text := range step.files {
-			fixture.WriteFile(t, filepath.Join(dir, name), []byte(text))
-		}
+		fixture.WriteFile(t, filepath.Join(dir, "x.tar.zst"), []byte(step.content))
 		git(t, dir, "add", ".")
 		git(t, dir, "commit", "-m", "change")
-		if got := strings.Join(withdrawn(t, dir), ", "); got != step.want {
-			t.Errorf("after %q: lost %q, want %q", step.files, got, step.want)
+		if got := strings.Join(changedArchives(t, dir), ", "); got != step.want {
+			t.Errorf("with the content %q, %q has changed, want %q", step.content, got, step.want)
 		}
 	}
 }

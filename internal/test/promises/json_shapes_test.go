@@ -178,3 +178,11 @@ func (s *shape) check(at string, v any) error {
 	}
 	return errors.Join(errs...)
 }
+
+// pointee returns what t points to, or t if it is no pointer.
+func pointee(t types.Type) types.Type {
+	if pointer, ok := t.Underlying().(*types.Pointer); ok {
+		return pointer.Elem()
+	}
+	return t
+}

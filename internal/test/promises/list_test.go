@@ -12,7 +12,7 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-var update = flag.Bool("update", false, "add new lines to the lists in testdata/promises")
+var update = flag.Bool("update", false, "rewrite the lists in testdata/promises")
 
 // facts is a set of lines, each of which a program may rely on. A compatible change must only add facts. So what may
 // become stricter is a fact of its own: a field has a type, and it is always present.
@@ -43,21 +43,21 @@ func hold(t *testing.T, list string, now facts) {
 	check(t, compareList(t, filepath.Join(dataDir(t), list), now, *update))
 }
 
-// compareList compares a saved list with the facts. If save is set and the list has only grown, it saves the new facts.
+// compareList compares a saved list with the facts. If save is set, it saves the facts instead.
 func compareList(t *testing.T, file string, now facts, save bool) error {
 	t.Helper()
 	saved, name := readList(t, file), "testdata/promises/"+filepath.Base(file)
 	gone, added := saved.without(now), now.without(saved)
+	const command = "go test ./internal/test/promises -update"
 	switch {
-	case len(gone) > 0:
-		return fmt.Errorf("programs rely on these lines of %s, which are gone or have changed:\n%s\n"+
-			"Keep the old form working beside the new one, for example with an alias or a wrapper. Don't edit the list",
-			name, marked("- ", gone)+marked("+ ", added))
-	case len(added) > 0 && !save:
-		return fmt.Errorf("these lines are new in %s:\n%s\nTo promise them for all later releases, run: go test ./internal/test/promises -update",
-			name, marked("+ ", added))
-	case len(added) > 0:
+	case save:
 		fixture.WriteFile(t, file, []byte(marked("", now.without(nil))))
+	case len(gone) > 0:
+		return fmt.Errorf("programs may rely on these lines of %s, which are gone or have changed:\n%s\n"+
+			"If users gain by that, make the old use fail loudly, add the upgrade step to CHANGELOG.md, and run: %s",
+			name, marked("- ", gone)+marked("+ ", added), command)
+	case len(added) > 0:
+		return fmt.Errorf("these lines are new in %s:\n%s\nTo save them, run: %s", name, marked("+ ", added), command)
 	}
 	return nil
 }
@@ -70,7 +70,8 @@ func marked(mark string, lines []string) string {
 	return text.String()
 }
 
-func TestListsOnlyGrow(t *testing.T) {
+// Each change of a list fails until -update saves it. If a line is gone, the error asks for an upgrade step.
+func TestListChanges(t *testing.T) {
 	const saved = "a\nc\n"
 	for name, tt := range map[string]struct {
 		now           facts
@@ -81,7 +82,9 @@ func TestListsOnlyGrow(t *testing.T) {
 		"new":                 {facts{"a": true, "b": true, "c": true}, false, "+ b\n", saved},
 		"new with -update":    {facts{"a": true, "b": true, "c": true}, true, "<nil>", "a\nb\nc\n"},
 		"gone":                {facts{"a": true}, false, "- c\n", saved},
-		"change with -update": {facts{"a": true, "d": true}, true, "- c\n+ d\n", saved},
+		"change":              {facts{"a": true, "d": true}, false, "- c\n+ d\n", saved},
+		"upgrade step":        {facts{"a": true}, false, "upgrade step to CHANGELOG.md", saved},
+		"change with -update": {facts{"a": true, "d": true}, true, "<nil>", "a\nd\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "list.txt")

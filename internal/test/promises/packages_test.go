@@ -15,27 +15,22 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"klogfs/internal/test/fixture"
 )
 
-const module = "klogfs"
-
 // listedPackage is a package as go list describes it.
 type listedPackage struct {
-	ImportPath, Name, Dir, Export string
-	GoFiles                       []string
+	ImportPath, Dir, Export string
+	GoFiles                 []string
 }
 
 // packages has the compiled packages of the module.
 type packages struct {
-	// own has the public packages, and the internal ones that they or the command use.
-	own []listedPackage
-	// public has the import paths of the packages that other modules can import.
-	public []string
-	fset   *token.FileSet
+	// own has those that the command uses.
+	own  []listedPackage
+	fset *token.FileSet
 	types.Importer
 }
 
@@ -43,24 +38,16 @@ func loadPackages(t *testing.T) *packages {
 	t.Helper()
 	dependOnSources(t)
 	p := &packages{fset: token.NewFileSet()}
-	for _, pkg := range goList(t, "-find", "./...") {
-		if pkg.Name != "main" && len(pkg.GoFiles) > 0 && !slices.Contains(strings.Split(pkg.ImportPath, "/"), "internal") {
-			p.public = append(p.public, pkg.ImportPath)
-		}
-	}
-	arguments := append([]string{"-export", "-deps", "./internal/cli"}, p.public...)
 	exports := map[string]string{}
-	for _, pkg := range goList(t, arguments...) {
+	for _, pkg := range goList(t, "-export", "-deps", "./internal/cli") {
 		exports[pkg.ImportPath] = pkg.Export
-		if isOwn(pkg.ImportPath) {
+		if strings.HasPrefix(pkg.ImportPath, "klogfs/") {
 			p.own = append(p.own, pkg)
 		}
 	}
 	p.Importer = importer.ForCompiler(p.fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
 	return p
 }
-
-func isOwn(importPath string) bool { return strings.HasPrefix(importPath, module+"/") }
 
 // dependOnSources lists all directories of the module. go test doesn't see what go list reads, but it runs a test again
 // if a file has changed in a directory that the test has opened.
@@ -75,22 +62,10 @@ func dependOnSources(t *testing.T) {
 	}))
 }
 
-// listed has the results of goList by their arguments, because two tests need the same.
-var listed = struct {
-	sync.Mutex
-	results map[string][]listedPackage
-}{results: map[string][]listedPackage{}}
-
 func goList(t *testing.T, arguments ...string) []listedPackage {
 	t.Helper()
-	listed.Lock()
-	defer listed.Unlock()
-	key := strings.Join(arguments, " ")
-	if all, ok := listed.results[key]; ok {
-		return all
-	}
 	var stderr strings.Builder
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-buildvcs=false", "-json=ImportPath,Name,Dir,Export,GoFiles"}, arguments...)...)
+	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-buildvcs=false", "-json=ImportPath,Dir,Export,GoFiles"}, arguments...)...)
 	cmd.Dir, cmd.Stderr = fixture.Root(t), &stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -102,7 +77,6 @@ func goList(t *testing.T, arguments ...string) []listedPackage {
 		check(t, d.Decode(&pkg))
 		all = append(all, pkg)
 	}
-	listed.results[key] = all
 	return all
 }
 

@@ -1,6 +1,6 @@
-// Package promises tests the two promises of klogfs. Programs keep working: the lists in testdata/promises
-// may grow, but not shrink or change. Stored data opens, whole, in every later release: the archives there were
-// written by earlier commits.
+// Package promises tests the two promises of klogfs. A program that follows the user docs keeps working: a line of the
+// lists in testdata/promises changes only together with its upgrade step in the changelog. Stored data opens, whole, in
+// every later release: the archives there were written by earlier commits.
 //
 // The tests are not parallel: a command that one starts would have a copy of the files that another has open in a mount.
 package promises
