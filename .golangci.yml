@@ -59,7 +59,7 @@ linters:
             - {pkg: "klogfs/internal/source", desc: "schemas stand below the sources, which give them a schema.Origin"}
         sources:
           list-mode: lax
-          files: ["$all", "!**/internal/source/{local,remote,mounted,replicas,open}/*.go", "!**/internal/cli/*.go", "!**/fs/{store,deprecated}.go", "!**/internal/test/**", "!$test"]
+          files: ["$all", "!**/internal/source/{local,remote,mounted,replicas,open}/*.go", "!**/internal/cli/*.go", "!**/internal/test/**", "!$test"]
           deny:
             - {pkg: "klogfs/internal/source/local", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/remote", desc: "use package source; package open chooses the implementation"}

@@ -224,13 +224,12 @@ func (d *Decoder) context() context.Context {
 }
 
 func (d *Decoder) acquire(n int64) error {
-	ctx := d.context()
-	if d.Overdraws || ctx.Value(overdraws{}) != nil {
+	if d.Overdraws {
 		d.Budget.overdraw(n)
 		d.held = n
 		return nil
 	}
-	err := d.Budget.acquire(ctx, n)
+	err := d.Budget.acquire(d.context(), n)
 	if err == nil {
 		d.held = n
 	}

@@ -7,7 +7,7 @@
 //
 // The mount:
 //
-//	mount.go           mounting, options, unmounting; with mountpoint.go, fusermount.go and mount_errors.go
+//	mount.go           mounting, options, unmounting; with mountpoint.go and fusermount.go
 //	store.go           what it needs from a store; writing.go: what package writing needs from it
 //	errno.go           errors as errnos; errors_file.go and removals.go tell the user more
 //	late.go            waiting for what was just closed; abandon.go: leaving a wait behind

@@ -12,7 +12,7 @@ import (
 // TestMapsAreTrue checks that each doc.go names the files of its package, and no others.
 func TestMapsAreTrue(t *testing.T) {
 	isMapped := func(name string) bool {
-		return name != "doc.go" && name != "deprecated.go" && !strings.HasSuffix(name, "_test.go")
+		return name != "doc.go" && !strings.HasSuffix(name, "_test.go")
 	}
 	for _, dir := range []string{".", "internal/caller", "internal/kernel", "internal/writing"} {
 		doc, err := os.ReadFile(filepath.Join(dir, "doc.go"))

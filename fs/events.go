@@ -21,7 +21,7 @@ import (
 type events struct {
 	can *source.Abilities
 	log *slog.Logger
-	// child is nil in a Go program's mount.
+	// child is nil unless the klogfs command has made the mount.
 	child *touch.Child
 	// calls limits the threads of the child.
 	calls chan struct{}

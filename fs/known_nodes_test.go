@@ -10,6 +10,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
@@ -32,7 +33,7 @@ func forEachKernel(t *testing.T, test func(*testing.T, *Mount)) {
 				t.Fatal(err)
 			}
 			defer store.Close()
-			m, err := New(Local(store), filepath.Join(t.TempDir(), "mnt"), Options{AllowDelete: true})
+			m, err := New(local.New(store), filepath.Join(t.TempDir(), "mnt"), Options{AllowDelete: true})
 			if err != nil {
 				t.Fatal(err)
 			}

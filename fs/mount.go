@@ -148,7 +148,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	addFusermountToPath()
 	noEvents, err := m.mountServer()
 	if err != nil {
-		return nil, markUnknownOption(mountError(point, err), opts.Extra)
+		return nil, mountError(point, err)
 	}
 	m.stopWatching = func() {}
 	if m.can.AfterTopicChange != nil {
@@ -241,9 +241,6 @@ func (m *Mount) Wait() {
 // Point returns the path of the mount point.
 func (m *Mount) Point() string { return m.point }
 
-// Unmount unmounts the store. It fails with EBUSY while files are open.
-func (m *Mount) Unmount() error { return m.server.Unmount() }
-
 // Detach removes the mount from the tree immediately, unless that was done before. The mount ends
 // when its last file is closed. Detach returns when the lines that were written behind are stored.
 func (m *Mount) Detach() error {
@@ -272,7 +269,7 @@ func Unmount(path string, force bool) error {
 		return err
 	}
 	if mounted == nil {
-		return mountPointErrorf("%s is not a klogfs mount, see /proc/self/mounts", path)
+		return fmt.Errorf("%s is not a klogfs mount, see /proc/self/mounts", path)
 	}
 	if user := mountedBy(mounted); os.Geteuid() != 0 && user != strconv.Itoa(os.Geteuid()) {
 		return fmt.Errorf("%s was mounted by the user with ID %s: only that user and root can unmount it: %w", path, user, unix.EPERM)

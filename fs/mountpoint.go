@@ -132,7 +132,7 @@ func checkPlace(path, point string) error {
 		return nil
 	}
 	if err == nil && !info.IsDir() {
-		return mountPointErrorf("%s is not a directory", path)
+		return fmt.Errorf("%s is not a directory", path)
 	}
 	return err
 }
@@ -165,9 +165,9 @@ func checkFree(path, point string) error {
 	case top.FSType == "autofs": // it waits for this mount
 		return nil
 	case top.FSType != fsType:
-		return mountPointErrorf("%s is the mount point of a file system of type %s: use another directory", path, top.FSType)
+		return fmt.Errorf("%s is the mount point of a file system of type %s: use another directory", path, top.FSType)
 	case !isDead(point):
-		return mountPointErrorf("%s is already a klogfs mount of %s: unmount it with klogfs umount", path, top.Source)
+		return fmt.Errorf("%s is already a klogfs mount of %s: unmount it with klogfs umount", path, top.Source)
 	}
 	if err := Detach(point); err != nil {
 		return fmt.Errorf("remove dead mount at %s: %w", path, err)
@@ -199,13 +199,13 @@ func checkNesting(point string, logDirs []string) error {
 			return err
 		}
 		if point == real {
-			return mountPointErrorf("%s is the log directory itself: choose another mount point", point)
+			return fmt.Errorf("%s is the log directory itself: choose another mount point", point)
 		}
 		if disk.Within(point, real) {
-			return mountPointErrorf("%s is inside the log directory %s: choose another mount point", point, dir)
+			return fmt.Errorf("%s is inside the log directory %s: choose another mount point", point, dir)
 		}
 		if disk.Within(real, point) {
-			return mountPointErrorf("the log directory %s is inside %s: choose another mount point", dir, point)
+			return fmt.Errorf("the log directory %s is inside %s: choose another mount point", dir, point)
 		}
 	}
 	return nil
@@ -218,9 +218,9 @@ func checkNoLogDir(path, point string, logDirs []string) error {
 	case dir == "":
 		return nil
 	case dir != point:
-		return mountPointErrorf("%s is inside the log directory %s: choose another mount point", path, dir)
+		return fmt.Errorf("%s is inside the log directory %s: choose another mount point", path, dir)
 	case len(logDirs) == 1 && !logstore.IsLogDir(logDirs[0]):
-		return mountPointErrorf("%s is a log directory: did you mean klogfs mount %s %s?", path, usertext.ShellPath(path), usertext.ShellPath(logDirs[0]))
+		return fmt.Errorf("%s is a log directory: did you mean klogfs mount %s %s?", path, usertext.ShellPath(path), usertext.ShellPath(logDirs[0]))
 	}
-	return mountPointErrorf("%s is a log directory", path)
+	return fmt.Errorf("%s is a log directory", path)
 }

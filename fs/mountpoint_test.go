@@ -7,6 +7,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
 )
 
 // TestCheckPlace checks that files and the mount points of other file systems are refused. A
@@ -32,6 +35,27 @@ func TestCheckPlace(t *testing.T) {
 	}
 	if _, err := os.Stat(missing); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the missing directory was created: %v", err)
+	}
+}
+
+// TestMountPointAtLogDir checks that a mount can't hide a log directory, or a part of one.
+func TestMountPointAtLogDir(t *testing.T) {
+	dir, other := t.TempDir(), t.TempDir()
+	logs := filepath.Join(dir, "logs")
+	teststore.Open(t, other, logstore.Options{})
+	for point, want := range map[string]string{
+		logs:                     "is the log directory itself",
+		filepath.Join(logs, "m"): "is inside the log directory",
+		dir:                      "logs is inside",
+		other:                    "is a log directory",
+	} {
+		_, err := CheckMountPoint(point, []string{logs})
+		if errors.Is(err, ErrNoFUSE) {
+			t.Skip(err)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", point, err, want)
+		}
 	}
 }
 

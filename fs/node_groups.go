@@ -191,11 +191,3 @@ func (n *groupNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	}
 	return n.deleteOffsets(ctx, n.group, tp)
 }
-
-// GroupName returns the name of a consumer group's directory in groups/. It returns false if the
-// name is too long.
-func GroupName(group string) (string, bool) { return tree.Escape(group) }
-
-// ParseGroupName returns the consumer group for a directory name. It returns false for a name
-// that GroupName never returns.
-func ParseGroupName(name string) (string, bool) { return tree.Unescape(name) }

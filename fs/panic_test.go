@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
@@ -46,7 +47,7 @@ func TestFaultFailsOneRequest(t *testing.T) {
 	}
 	defer store.Close()
 	log := &panickingLog{}
-	m, err := New(Local(store), filepath.Join(dir, "mnt"), Options{Log: slog.New(log)})
+	m, err := New(local.New(store), filepath.Join(dir, "mnt"), Options{Log: slog.New(log)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,13 +1,6 @@
 package fs
 
-import (
-	"klogfs/internal/source"
-	"klogfs/internal/source/local"
-	"klogfs/logstore"
-)
-
-// Local returns a store in log directories as a Store.
-func Local(store *logstore.Store) Store { return local.New(store) }
+import "klogfs/internal/source"
 
 // What a mount needs from the store behind it. Methods that may wait for a cluster take a context.
 // go doc klogfs/internal/source shows them.
@@ -47,12 +40,3 @@ type (
 	// ValueWriter produces a single record.
 	ValueWriter = source.ValueWriter
 )
-
-// Monitor takes samples of a store, which needn't be mounted. It changes nothing, and measures no views. It is safe for
-// concurrent use.
-type Monitor struct{ sampler }
-
-type sampler = source.Sampler
-
-// NewMonitor returns a Monitor of a store.
-func NewMonitor(store Store) *Monitor { return &Monitor{source.AbilitiesOf(store)} }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -127,7 +128,7 @@ func mountToMeasure(t *testing.T, dir string, opts Options, most limits) *Mount 
 	s := teststore.Open(t, dir, logstore.Options{ReadOnly: true, MeasureAtOnce: 1})
 	usual := diskLimits
 	diskLimits = most
-	m, err := New(Local(s), filepath.Join(t.TempDir(), "mnt"), opts)
+	m, err := New(local.New(s), filepath.Join(t.TempDir(), "mnt"), opts)
 	diskLimits = usual
 	if err != nil {
 		t.Fatal(err)

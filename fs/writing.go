@@ -21,7 +21,7 @@ func (m *Mount) newWriting() *writing.Files {
 	})
 }
 
-// forWriting is a Mount as a writing.Mount, whose methods are no API for users.
+// forWriting is a Mount as a writing.Mount.
 type forWriting struct{ m *Mount }
 
 // Errno implements writing.Mount.

@@ -86,12 +86,6 @@ func (b *Builder) Times() Times { return b.times }
 // offset of the batch that has it.
 func (b *Builder) MaxTimestamp() (timestamp, offset int64) { return b.maxTimestamp, b.maxOffset }
 
-// Full reports whether one of the index files has reached maxBytes (segment.index.bytes).
-// The time index needs space for the final entry.
-func (b *Builder) Full(maxBytes int) bool {
-	return b.OffsetEntries() >= maxBytes/OffsetEntrySize || b.forgottenTimes/TimeEntrySize+b.times.Len() >= maxBytes/TimeEntrySize-1
-}
-
 // OffsetEntries returns how many entries were added to the offset index.
 func (b *Builder) OffsetEntries() int { return b.forgottenOffsets/OffsetEntrySize + b.offsets.Len() }
 

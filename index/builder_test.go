@@ -149,20 +149,6 @@ func TestResumedAddsNoSecondEntry(t *testing.T) {
 	}
 }
 
-// TestFullReservesFinalEntry fills both indexes.
-func TestFullReservesFinalEntry(t *testing.T) {
-	const maxBytes = 10 * index.TimeEntrySize
-	b := index.NewBuilder(0, 0)
-	for i := int64(0); !b.Full(maxBytes); i++ {
-		b.Add(i, i, i*100, 100)
-	}
-	b.Add(1000, 1000, 100000, 100)
-	b.Close()
-	if b.Times().Len()*index.TimeEntrySize > maxBytes || b.Offsets().Len()*index.OffsetEntrySize > maxBytes {
-		t.Errorf("%d and %d entries in %d bytes", b.Offsets().Len(), b.Times().Len(), maxBytes)
-	}
-}
-
 // TestIndexExample shows both indexes of three batches of 70 bytes. Only the third comes after more than 100 bytes, so only it
 // gets entries. Closing adds no time entry, because that time is already there.
 func TestIndexExample(t *testing.T) {

@@ -193,8 +193,8 @@ func TestBuilderLimits(t *testing.T) {
 	for i := range int64(10) {
 		b.Add(i, i, i*100, 100)
 	}
-	if b.Offsets().Len() != 9 || !b.Full(9*index.OffsetEntrySize) || b.Full(20*index.TimeEntrySize) {
-		t.Errorf("%d entries, full %v", b.Offsets().Len(), b.Full(9*index.OffsetEntrySize))
+	if b.Offsets().Len() != 9 {
+		t.Errorf("%d entries, want 9", b.Offsets().Len())
 	}
 	// Positions and offsets that exceed 32 bits have no entry.
 	b = index.NewBuilder(0, 0)

@@ -55,10 +55,6 @@ const (
 	FormatDecoded = format.Decoded
 )
 
-// TimestampAt returns the Timestamp of a ProducerRecord for a time in milliseconds since 1970. Here 0
-// means 1970. In ProducerRecord, it means the time of the append.
-func TimestampAt(ms int64) int64 { return format.TimestampAt(ms) }
-
 // Everything selects all records.
 func Everything() Selection { return view.Everything() }
 

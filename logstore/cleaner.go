@@ -14,20 +14,15 @@ import (
 // Cleaner returns the counters of the cleaner.
 func (s *Store) Cleaner() *clean.Counters { return s.cleaner.Counters() }
 
-// Compact cleans the logs of all compacted topics now, each as Partition.Compact does. It returns
+// CompactTopics cleans the logs of the compacted topics that has selects, each as Partition.Compact does. It returns
 // ErrReadOnly if the store can't be written. If some logs can't be cleaned, it cleans the others
 // and returns the errors. It ends Topic.CleanupWaits of these topics.
-func (s *Store) Compact(ctx context.Context) (clean.Summary, error) {
-	return s.CompactTopics(ctx, func(string) bool { return true })
-}
-
-// CompactTopics is like Compact, for the topics that has selects.
 func (s *Store) CompactTopics(ctx context.Context, has func(topic string) bool) (clean.Summary, error) {
 	if err := s.checkWritable(); err != nil {
 		return clean.Summary{}, err
 	}
 	s.endWaitsOf(func(topic string) bool { return has(topic) && s.isCompacted(topic) }) // retention would erase the others
-	return s.cleaner.CompactOnly(ctx, s.compactors(has))
+	return s.cleaner.Compact(ctx, s.compactors(has))
 }
 
 func (s *Store) isCompacted(topic string) bool {
@@ -43,19 +38,13 @@ func (s *Store) compactors(has func(topic string) bool) (logs []*clean.Compactor
 	return logs
 }
 
-// LastCompaction returns the result of the last call of Compact, or nil.
+// LastCompaction returns the result of the last call of CompactTopics, or nil.
 func (s *Store) LastCompaction() *clean.Summary { return s.cleaner.Last() }
-
-// newCleaner returns the store's cleaner.
-func (s *Store) newCleaner() *clean.Cleaner {
-	logs := func() []*clean.Compactor { return s.compactors(func(string) bool { return true }) }
-	return clean.New(clean.Store{Env: s.logs, Logs: logs}, s.opts.Config)
-}
 
 // startCleaner starts cleaning dirty logs in the background, unless the configuration disables it.
 func (s *Store) startCleaner() {
 	if c := s.serverConfig(); c.Get(config.CleanerEnable) == "true" && c.Number(config.CleanerThreads) > 0 {
-		s.removeEvery(config.CleanerBackoff, func() { s.cleaner.CleanDirtyOf(context.Background(), s.compactors(s.mayCleanUp)) })
+		s.removeEvery(config.CleanerBackoff, func() { s.cleaner.CleanDirty(context.Background(), s.compactors(s.mayCleanUp)) })
 	}
 }
 

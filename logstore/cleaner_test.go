@@ -76,7 +76,7 @@ func TestCleanedGroupsAndKeys(t *testing.T) {
 	check("before")
 	teststore.Roll(t, p)
 	teststore.Roll(t, teststore.Partition(t, s, layout.GroupsTopic+"-0"))
-	pass, err := s.Compact(t.Context())
+	pass, err := s.CompactTopics(t.Context(), teststore.AllTopics)
 	if err != nil || pass.Partitions != 2 || pass.KeptRecords != 4 || pass.ReadRecords != 100 {
 		t.Errorf("%+v, %v", pass, err)
 	}

@@ -174,7 +174,7 @@ func TestCopyWaitsAfterEveryFailure(t *testing.T) {
 func TestCompactLeavesOtherTopicsWaiting(t *testing.T) {
 	d, _, _ := oldCopy(t)
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: d})
-	_, err := s.Compact(t.Context())
+	_, err := s.CompactTopics(t.Context(), teststore.AllTopics)
 	noErrors(t, err)
 	checkWaiting(t, s, "old")
 }

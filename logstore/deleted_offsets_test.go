@@ -178,7 +178,7 @@ func TestCleanedOfDeletedTopics(t *testing.T) {
 		p := teststore.NewTopic(t, s, name, teststore.Compacted())
 		teststore.Put(t, p, "k", "1")
 		teststore.Roll(t, p)
-		if _, err := s.Compact(t.Context()); err != nil {
+		if _, err := s.CompactTopics(t.Context(), teststore.AllTopics); err != nil {
 			t.Fatal(err)
 		}
 		if i > 0 {

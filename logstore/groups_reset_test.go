@@ -18,8 +18,10 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/produce"
 )
 
 var (
@@ -97,7 +99,7 @@ func TestFirstWriteAwaitsCommits(t *testing.T) {
 	p := teststore.Partition(t, s, "t-0")
 	written := make(chan error)
 	go func() {
-		_, err := p.NewLineWriter().Write([]byte("1\n2\n3\n"))
+		_, err := produce.NewLineWriter(p, format.Values).Write([]byte("1\n2\n3\n"))
 		written <- err
 	}()
 	if got := teststore.Text(t, p, logstore.FormatValues); got != "a\nb\n" {

@@ -259,7 +259,7 @@ func (m *Mirror) Clean(ctx context.Context, topics []string) error {
 			logs = append(logs, p.Compactor)
 		}
 	}
-	m.s.cleaner.CleanDirtyOf(ctx, logs)
+	m.s.cleaner.CleanDirty(ctx, logs)
 	for _, l := range logs {
 		if err := l.Uncleanable(); err != nil && !partition.IsFull(err) { // there may be room by now
 			return fmt.Errorf("%s: %w", l.Name(), err)

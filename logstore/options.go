@@ -40,7 +40,7 @@ type Options struct {
 	// recover them. Partition.Ready tells when a partition can be used.
 	Background bool
 	// ByHand disables the store's periodic tasks, such as retention and compaction. Only calls of
-	// ApplyRetention and Compact delete records. Set it if a program opens a store briefly.
+	// ApplyRetentionToTopics and CompactTopics delete records. Set it if a program opens a store briefly.
 	ByHand bool
 
 	// Config has settings of Kafka's server.properties. Open returns ErrInvalidConfig if one is invalid.

@@ -263,7 +263,7 @@ func TestCopyWithLaterCheckpoint(t *testing.T) {
 	t.Parallel()
 	s, _ := playedStore(t, "aba|")
 	c := copyAtOnce(t, s)
-	_, err := s.Compact(t.Context())
+	_, err := s.CompactTopics(t.Context(), teststore.AllTopics)
 	c.must(err)
 	c.takeRoot(s)
 	p := teststore.Partition(t, teststore.Open(t, c.dir, logstore.Options{}), "t-0")

@@ -18,6 +18,7 @@ import (
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
 )
 
 // slowDisk is a disk that reads the logs of one partition only after its gate is open.
@@ -91,8 +92,8 @@ func TestOpenInBackground(t *testing.T) {
 	}
 	_, located := slow.Locate(0)
 	_, timed := slow.OffsetForTime(0)
-	_, sized := slow.View(format.Values).Size()
-	_, written := slow.NewLineWriter().Write([]byte("e\n"))
+	_, sized := slow.View(format.Values).SizeContext(t.Context())
+	_, written := produce.NewLineWriter(slow, format.Values).Write([]byte("e\n"))
 	listed := slow.Offsets(0)
 	for i, err := range []error{located, timed, sized, written, listed.Err(), slow.Sync(), slow.Refresh(), s.DeleteTopic("slow")} {
 		if !errors.Is(err, partition.ErrRecovering) {

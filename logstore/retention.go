@@ -46,15 +46,10 @@ func (s *Store) Retention() *RetentionCounters { return &s.retention }
 // LastRetention returns the result of the last retention pass, or nil.
 func (s *Store) LastRetention() *RetentionPass { return s.lastRetention.Load() }
 
-// ApplyRetention deletes the segments that the topics' configuration no longer keeps. The store also
-// does that every log.retention.check.interval.ms (LogManager.cleanupLogs). ApplyRetention returns
+// ApplyRetentionToTopics deletes the segments that the configuration no longer keeps, in the topics that has selects. The store also
+// does that every log.retention.check.interval.ms (LogManager.cleanupLogs). It returns
 // ErrReadOnly if the store can't be written. If it fails for some logs, it continues with the others and
 // returns the errors. It ends Topic.CleanupWaits.
-func (s *Store) ApplyRetention() (RetentionPass, error) {
-	return s.ApplyRetentionToTopics(func(string) bool { return true })
-}
-
-// ApplyRetentionToTopics is like ApplyRetention, for the topics that has selects.
 func (s *Store) ApplyRetentionToTopics(has func(topic string) bool) (RetentionPass, error) {
 	s.endWaitsOf(has)
 	return s.retain(has)

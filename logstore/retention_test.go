@@ -39,7 +39,7 @@ func simulated(t testing.TB, c *clock, config config.Server) *logstore.Store {
 
 func retain(t testing.TB, s *logstore.Store) logstore.RetentionPass {
 	t.Helper()
-	pass, err := s.ApplyRetention()
+	pass, err := s.ApplyRetentionToTopics(teststore.AllTopics)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func TestAdoptedLogsStay(t *testing.T) {
 	dir := fixture.Unpack(t, "logs")
 	for _, opts := range []logstore.Options{{Adopt: true}, {}} {
 		s := teststore.Open(t, dir, opts)
-		if _, err := s.ApplyRetention(); err != nil {
+		if _, err := s.ApplyRetentionToTopics(teststore.AllTopics); err != nil {
 			t.Error(err)
 		}
 		for name, policy := range map[string]string{"codec-none-0": "delete", "compacted-0": "compact", "__consumer_offsets-0": "compact"} {
@@ -187,7 +187,7 @@ func TestByHand(t *testing.T) {
 		if p.LogStartOffset() != 0 || s.LastRetention() != nil {
 			t.Errorf("the log starts at %d, after %+v", p.LogStartOffset(), s.LastRetention())
 		}
-		if _, err := s.ApplyRetention(); err != nil || p.LogStartOffset() != 1 {
+		if _, err := s.ApplyRetentionToTopics(teststore.AllTopics); err != nil || p.LogStartOffset() != 1 {
 			t.Errorf("after ApplyRetention, the log starts at %d, %v", p.LogStartOffset(), err)
 		}
 	})
@@ -227,7 +227,7 @@ func TestRetentionWithoutTimestamp(t *testing.T) {
 	if _, err := p.Append(format.ProducerRecord{Value: []byte("v")}); err != nil {
 		t.Fatal(err)
 	}
-	if pass, err := s.ApplyRetention(); err != nil || p.LogStartOffset() != 0 {
+	if pass, err := s.ApplyRetentionToTopics(teststore.AllTopics); err != nil || p.LogStartOffset() != 0 {
 		t.Errorf("retention deleted a new record: %+v, %v", pass, err)
 	}
 }
@@ -263,7 +263,7 @@ func TestExtremeRetention(t *testing.T) {
 			for _, retention := range []string{"0", "1", longest} {
 				p := teststore.NewTopic(t, s, fmt.Sprint("t", i, "-", retention), anyTime("cleanup.policy", "delete", "retention.ms", retention))
 				putAt(t, p, timestamp, "k", []byte("v"))
-				if _, err := s.ApplyRetention(); err != nil {
+				if _, err := s.ApplyRetentionToTopics(teststore.AllTopics); err != nil {
 					t.Fatal(err)
 				}
 				old := timestamp < now && retention == "0" || timestamp < now-1 && retention == "1"
@@ -294,14 +294,14 @@ func TestRetentionFailureIsLoggedOnce(t *testing.T) {
 		return nil
 	})
 	for range 3 {
-		if pass, err := s.ApplyRetention(); !errors.Is(err, refused) || pass.Error != err.Error() {
+		if pass, err := s.ApplyRetentionToTopics(teststore.AllTopics); !errors.Is(err, refused) || pass.Error != err.Error() {
 			t.Fatalf("%+v, %v", pass, err)
 		}
 	}
 	log.CheckCounts(t, map[string]int{what: 1, "resolved: " + what: 0})
 	d.Fail(nil)
 	for range 2 {
-		if _, err := s.ApplyRetention(); err != nil {
+		if _, err := s.ApplyRetentionToTopics(teststore.AllTopics); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -173,7 +173,7 @@ func newStore(opts Options) *Store {
 		s.views.MeasureAtOnce = opts.MeasureAtOnce
 	}
 	s.views.Refresh, s.views.Background = s.refreshPartition, s.queueTask
-	s.cleaner = s.newCleaner()
+	s.cleaner = clean.New(s.logs, s.opts.Config)
 	s.groups = newGroups(s)
 	s.logs.BeforeAppend = s.groups.BeforeAppend
 	s.logs.AfterFirstRecord = s.afterFirstRecord

@@ -116,15 +116,6 @@ func (t *TopicLog) partitionsLocked() []*Partition {
 	return t.parts
 }
 
-// Append appends a record to the partition that its key selects. It returns the errors of
-// Partition.Append.
-func (t *TopicLog) Append(r ProducerRecord) error { return produce.Produce(context.Background(), t, r) }
-
-// Single returns nil, because the topic may have several partitions.
-//
-// Deprecated: nothing calls it.
-func (t *TopicLog) Single() *produce.Producer { return nil }
-
 // Choose returns the partitions, and the number of the one for records without a key. size is the size
 // of the data to be written, in bytes.
 func (t *TopicLog) Choose(size int) ([]produce.Log, int, error) {

@@ -32,7 +32,7 @@ type Topic struct {
 	// Config has the configuration keys that were set for this topic.
 	Config map[string]string `json:"config"`
 	// CleanupWaits is set in a copy of a store. Retention and compaction then leave the topic alone until a record is
-	// appended to it, until its retention or policy is changed, or until Store.ApplyRetention or Store.Compact works on it.
+	// appended to it, until its retention or policy is changed, or until ApplyRetentionToTopics or CompactTopics works on it.
 	CleanupWaits bool `json:"cleanupWaits,omitempty"`
 	// Replicas tells where each partition is in a cluster. It is nil in a store.
 	Replicas []Replicas `json:"replicas,omitempty"`

@@ -19,6 +19,7 @@ import (
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/produce"
 )
 
 func TestTopicsAfterReopening(t *testing.T) {
@@ -124,12 +125,12 @@ func TestAppendAfterDeletion(t *testing.T) {
 	if err := s.DeleteTopic("t"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.NewLineWriter().Write([]byte("x\n")); !errors.Is(err, layout.ErrDeleted) {
+	if _, err := produce.NewLineWriter(p, format.Values).Write([]byte("x\n")); !errors.Is(err, layout.ErrDeleted) {
 		t.Errorf("deleted: %v", err)
 	}
 	q := teststore.NewTopic(t, s, "q", nil)
 	teststore.Close(t, s)
-	if _, err := q.NewLineWriter().Write([]byte("x\n")); !errors.Is(err, layout.ErrClosed) {
+	if _, err := produce.NewLineWriter(q, format.Values).Write([]byte("x\n")); !errors.Is(err, layout.ErrClosed) {
 		t.Errorf("closed: %v", err)
 	}
 	if matches, _ := filepath.Glob(filepath.Join(s.LogDirs()[0], "t-0*")); len(matches) > 0 {

@@ -18,6 +18,7 @@ import (
 	"klogfs/internal/kafka/tunnel"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/txn"
 )
 
 // loginFlags returns the flags that say how to reach a cluster.
@@ -164,7 +165,7 @@ func loggedInClient(c *cli.Context, log *slog.Logger) (*clusterClient, error) {
 }
 
 // clientIsolation returns the isolation.level in the file of a cluster.
-func clientIsolation(c *cli.Context) (logstore.Isolation, error) {
+func clientIsolation(c *cli.Context) (txn.Isolation, error) {
 	client, err := commandClient(c)
 	if err != nil || client == nil {
 		return logstore.ReadUncommitted, err

@@ -47,7 +47,7 @@ func (s *source) add(values ...string) {
 func (s *source) compact() {
 	s.t.Helper()
 	teststore.Roll(s.t, s.part("a-0"))
-	_, err := s.Compact(s.t.Context())
+	_, err := s.CompactTopics(s.t.Context(), teststore.AllTopics)
 	s.must(err)
 }
 

@@ -227,7 +227,7 @@ func replaced(t *testing.T, records string) string {
 func (s *server) compact() {
 	s.t.Helper()
 	teststore.Roll(s.t, teststore.Partition(s.t, s.store, "a-0"))
-	_, err := s.store.Compact(s.t.Context())
+	_, err := s.store.CompactTopics(s.t.Context(), teststore.AllTopics)
 	s.must(err)
 }
 

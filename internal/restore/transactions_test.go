@@ -244,7 +244,7 @@ func TestChangesDuringRestore(t *testing.T) {
 	change := sync.OnceFunc(func() {
 		s.count("table-0", 7)
 		teststore.Roll(t, s.part("table-0"))
-		_, err := s.Compact(t.Context())
+		_, err := s.CompactTopics(t.Context(), teststore.AllTopics)
 		s.must(err)
 		teststore.Roll(t, s.part("a-0"))
 		_, err = s.part("a-0").DeleteRecords(logstore.HighWatermark)

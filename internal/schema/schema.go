@@ -43,7 +43,7 @@ type Schema struct {
 	Key *Schema `json:"-"`
 	// Foreign is set if all of its subjects were made for other data than the topic's keys.
 	Foreign bool `json:"foreignToKeys,omitempty"`
-	// owners is unexported because package fs has released this type. See OwnersOf.
+	// owners is what OwnersOf returns.
 	owners Owners
 	// Unusable is set instead of the schema if the ID has one only for the keys, or only for the values. It has the reason.
 	Unusable string `json:"unusable,omitempty"`

@@ -170,12 +170,12 @@ func TestSegmentsChange(t *testing.T) {
 		"retention": func(s *logstore.Store, p *logstore.Partition) error {
 			_, err := p.DeleteRecords(records / 2)
 			if err == nil {
-				_, err = s.ApplyRetention()
+				_, err = s.ApplyRetentionToTopics(teststore.AllTopics)
 			}
 			return err
 		},
 		"compaction": func(s *logstore.Store, _ *logstore.Partition) error {
-			_, err := s.Compact(context.Background())
+			_, err := s.CompactTopics(context.Background(), teststore.AllTopics)
 			return err
 		},
 	} {

@@ -62,7 +62,7 @@ type KnownEnd struct {
 	Truncation *partition.Truncation
 }
 
-// mountable keeps the abilities out of the methods that package fs has released.
+// mountable lets AbilitiesOf find the abilities of a Store.
 type mountable interface{ abilities() *Abilities }
 
 var _ mountable = (*Mountable)(nil)

@@ -12,8 +12,7 @@ import (
 	"klogfs/logstore/record"
 )
 
-// This file declares what a mount needs. Package fs has released these interfaces, so they must not gain or lose an
-// exported method: add to Abilities instead. Methods that may wait for a cluster take a context.
+// This file declares what a mount needs. Methods that may wait for a cluster take a context.
 
 // Store holds topic-partitions and consumer groups.
 type Store interface {

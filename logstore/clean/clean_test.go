@@ -81,7 +81,7 @@ func TestDirtiestFirst(t *testing.T) {
 	logs["clean"].put("k0", "again")
 	logs["clean"].roll()
 	logs["broken"].flip(100)
-	s.cleaner.CleanDirty(t.Context())
+	s.cleaner.CleanDirty(t.Context(), s.logs)
 	if err := fmt.Sprint(logs["broken"].Uncleanable()); !strings.Contains(err, "broken-0") || !strings.Contains(err, "position 75") {
 		t.Errorf("the error of the damaged log is %q", err)
 	}
@@ -94,12 +94,12 @@ func TestDirtiestFirst(t *testing.T) {
 		t.Error("the damaged log has lost undamaged records")
 	}
 	logs["broken"].flip(100)
-	s.cleaner.CleanDirty(t.Context())
+	s.cleaner.CleanDirty(t.Context(), s.logs)
 	if logs["broken"].Uncleanable() == nil {
 		t.Error("the cleaner does not skip the damaged log")
 	}
 	s.now += retryAfter.Milliseconds()
-	if s.cleaner.CleanDirty(t.Context()); logs["broken"].Uncleanable() != nil {
+	if s.cleaner.CleanDirty(t.Context(), s.logs); logs["broken"].Uncleanable() != nil {
 		t.Errorf("the repaired log is not cleaned later: %v", logs["broken"].Uncleanable())
 	}
 	if c := s.cleaner.Counters(); c.Passes.Load() != 4 || c.Failures.Load() != 1 || c.ReadRecords.Load() <= c.KeptRecords.Load()-1 {
@@ -143,7 +143,7 @@ func TestUncleanableIsLoggedOnce(t *testing.T) {
 	}
 	l.flip(100)
 	for range 4 {
-		s.cleaner.CleanDirty(t.Context())
+		s.cleaner.CleanDirty(t.Context(), s.logs)
 		s.now += retryAfter.Milliseconds()
 	}
 	if got := s.cleaner.Counters().Failures.Load(); got != 4 {
@@ -151,7 +151,7 @@ func TestUncleanableIsLoggedOnce(t *testing.T) {
 	}
 	check(1, 0)
 	l.flip(100)
-	s.cleaner.CleanDirty(t.Context())
+	s.cleaner.CleanDirty(t.Context(), s.logs)
 	check(2, 1)
 }
 

@@ -24,7 +24,7 @@ import (
 // Cleaner compacts the logs of a store (org.apache.kafka.storage.internals.log.LogCleaner). It
 // limits how many passes run at a time, and how much memory and disk bandwidth they use.
 type Cleaner struct {
-	store Store
+	env *partition.Env
 	// slots has room for a value for each pass that may run at a time.
 	slots chan struct{}
 	// mapBytes is the size of the offset map of each pass. The map is full when the share mapLoad
@@ -37,21 +37,14 @@ type Cleaner struct {
 	last     atomic.Pointer[Summary]
 }
 
-// Store is what a Cleaner needs from its store.
-type Store struct {
-	Env *partition.Env
-	// Logs returns all logs of the store.
-	Logs func() []*Compactor
-}
-
 // New returns the cleaner of a store.
-func New(s Store, c config.Server) *Cleaner {
+func New(env *partition.Env, c config.Server) *Cleaner {
 	const mostThreads = 256
 	threads := max(c.Number(config.CleanerThreads), 1)
 	load, _ := strconv.ParseFloat(c.Get(config.CleanerLoadFactor), 64)  // validated
 	perSecond, _ := strconv.ParseFloat(c.Get(config.CleanerIORate), 64) // validated
 	return &Cleaner{
-		store: s, slots: make(chan struct{}, min(threads, mostThreads)),
+		env: env, slots: make(chan struct{}, min(threads, mostThreads)),
 		mapBytes: c.Number(config.CleanerDedupeBuffer) / threads, mapLoad: load,
 		limit: rate.NewLimiter(rate.Limit(perSecond), chunkBytes),
 	}
@@ -63,15 +56,10 @@ func (c *Cleaner) Counters() *Counters { return &c.counters }
 // Last returns the summary of the last call of Compact, or nil.
 func (c *Cleaner) Last() *Summary { return c.last.Load() }
 
-// Compact cleans all logs of compacted topics now, as Compactor.Compact does. An error of one log
+// Compact cleans those of some logs whose topics are compacted, as Compactor.Compact does. An error of one log
 // doesn't keep the others from being cleaned.
-func (c *Cleaner) Compact(ctx context.Context) (Summary, error) {
-	return c.CompactOnly(ctx, c.store.Logs())
-}
-
-// CompactOnly is like Compact, for only some logs.
-func (c *Cleaner) CompactOnly(ctx context.Context, some []*Compactor) (Summary, error) {
-	begun, sum := time.Now(), Summary{Started: c.store.Env.Now()}
+func (c *Cleaner) Compact(ctx context.Context, some []*Compactor) (Summary, error) {
+	begun, sum := time.Now(), Summary{Started: c.env.Now()}
 	logs := slices.DeleteFunc(slices.Clone(some), func(l *Compactor) bool { return !l.Config().Compact })
 	c.prepareAll(ctx, logs)
 	results, errs := make([]Result, len(logs)), make([]error, len(logs))
@@ -107,13 +95,10 @@ func (c *Cleaner) CompactOnly(ctx context.Context, some []*Compactor) (Summary, 
 	return sum, err
 }
 
-// CleanDirty cleans the logs that are dirty enough, beginning with the dirtiest
+// CleanDirty cleans those of some logs that are dirty enough, beginning with the dirtiest
 // (LogCleanerManager.grabFilthiestCompactedLog). It skips logs that another thread is cleaning. The status
 // of a log has the error if it can't be cleaned.
-func (c *Cleaner) CleanDirty(ctx context.Context) { c.CleanDirtyOf(ctx, c.store.Logs()) }
-
-// CleanDirtyOf is like CleanDirty, for only some logs.
-func (c *Cleaner) CleanDirtyOf(ctx context.Context, some []*Compactor) {
+func (c *Cleaner) CleanDirty(ctx context.Context, some []*Compactor) {
 	type candidate struct {
 		log   *Compactor
 		ratio float64
@@ -147,7 +132,7 @@ func (c *Cleaner) CleanDirtyOf(ctx context.Context, some []*Compactor) {
 func (c *Cleaner) writeCheckpoints(logs []*Compactor) {
 	written := map[*logdir.Dir]bool{}
 	for _, l := range logs {
-		if written[l.Dir] || !l.Env.Own || inbucket.Of(l.Env) != nil || c.store.Env.Closed.Load() {
+		if written[l.Dir] || !l.Env.Own || inbucket.Of(l.Env) != nil || c.env.Closed.Load() {
 			continue
 		}
 		written[l.Dir] = true
@@ -162,7 +147,7 @@ func (c *Cleaner) prepareAll(ctx context.Context, logs []*Compactor) {
 	defer cancel()
 	var dirty []dirtyLog
 	for _, l := range logs {
-		if d, err := findDirty(l.Log, c.store.Env.Now()); err == nil && len(d.segs) > 0 {
+		if d, err := findDirty(l.Log, c.env.Now()); err == nil && len(d.segs) > 0 {
 			dirty = append(dirty, d)
 		}
 	}
@@ -182,14 +167,14 @@ func (c *Cleaner) prepare(ctx context.Context, logs ...dirtyLog) error {
 	for _, d := range logs {
 		until[d.log] = d.until
 	}
-	err := partition.SyncUpTo(ctx, c.store.Env, until)
+	err := partition.SyncUpTo(ctx, c.env, until)
 	from := map[*partition.Log]int64{}
 	for _, d := range logs {
 		if d.log.Durable() >= d.until {
 			from[d.log] = d.from
 		}
 	}
-	return errors.Join(err, c.store.Env.AllowGaps(from))
+	return errors.Join(err, c.env.AllowGaps(from))
 }
 
 // clean cleans a log in as many passes as its keys need. The caller must hold l.cleaning.
@@ -209,7 +194,7 @@ func (c *Cleaner) clean(ctx context.Context, l *Compactor) (Result, error) {
 		if err := l.CheckUsable(); err != nil {
 			return total, err
 		}
-		p := pass{log: l.Log, cleaner: c, pace: c.pace, now: c.store.Env.Now(), careful: careful, frugal: frugal}
+		p := pass{log: l.Log, cleaner: c, pace: c.pace, now: c.env.Now(), careful: careful, frugal: frugal}
 		err := p.run(ctx)
 		total.add(&p.result)
 		careful = false
@@ -251,7 +236,7 @@ func (c *Cleaner) untilClosed(ctx context.Context) (context.Context, context.Can
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		select {
-		case <-c.store.Env.Done:
+		case <-c.env.Done:
 			cancel(layout.ErrClosed)
 		case <-ctx.Done():
 		}

@@ -58,7 +58,7 @@ func TestEmptyBatchesOfEarlierRelease(t *testing.T) {
 	}
 	l.RecordCleaned(3)
 	l.roll()
-	s.cleaner.CleanDirty(t.Context())
+	s.cleaner.CleanDirty(t.Context(), s.logs)
 	if got := l.batches(); got != "0[1] 4[]" {
 		t.Errorf("the log has %s", got)
 	}

@@ -53,7 +53,7 @@ func newStore(t testing.TB, d disk.FS, dir string) *testStore {
 		}
 		return nil
 	}
-	s.cleaner = New(Store{Env: s.env, Logs: func() []*Compactor { return append([]*Compactor{}, s.logs...) }}, nil)
+	s.cleaner = New(s.env, nil)
 	return s
 }
 

@@ -27,11 +27,11 @@ func TestCompactionLag(t *testing.T) {
 		t.Errorf("too early: %+v, %v", r, err)
 	}
 	s.now += 4001
-	if s.cleaner.CleanDirty(t.Context()); l.records() != "0:k=1 1:k=2" {
+	if s.cleaner.CleanDirty(t.Context(), s.logs); l.records() != "0:k=1 1:k=2" {
 		t.Error("cleaned before max.compaction.lag.ms")
 	}
 	s.now++
-	if s.cleaner.CleanDirty(t.Context()); l.records() != "1:k=2" {
+	if s.cleaner.CleanDirty(t.Context(), s.logs); l.records() != "1:k=2" {
 		t.Errorf("after max.compaction.lag.ms, the log has %s", l.records())
 	}
 }

@@ -38,7 +38,7 @@ func TestTwoPasses(t *testing.T) {
 		if strings.HasSuffix(to, layout.SuffixSwap) || strings.HasSuffix(to, layout.SuffixDeleted) {
 			met++
 			s.cleaner.prepareAll(t.Context(), s.logs) // as Compact does while other logs are cleaned
-			s.cleaner.CleanDirty(t.Context())
+			s.cleaner.CleanDirty(t.Context(), s.logs)
 		}
 	}
 	if _, err := l.Compact(t.Context()); err != nil || met == 0 {

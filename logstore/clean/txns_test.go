@@ -46,7 +46,9 @@ func TestTransactions(t *testing.T) {
 		}
 	}
 	check("first pass", 2, 1)
-	l.ExpireProducers(s.now)
+	for range 2 { // the first call keeps those that have written before it
+		l.ExpireIdleProducers(s.now)
+	}
 	check("after the producers expired", 2, 1) // it removes the empty batch
 	check("next pass", 2, 0)
 	s.now += (25 * time.Hour).Milliseconds()

@@ -78,13 +78,7 @@ type Topic struct {
 	TimestampBeforeMaxMs, TimestampAfterMaxMs int64
 	// Preallocate is preallocate: the file of a new segment is created with its full length.
 	Preallocate bool
-
-	// values has the values of all topicKeys, in their order. It is a string so that a Topic is comparable.
-	values string
 }
-
-// valueSeparator separates the values in Topic.values. No valid value contains it.
-const valueSeparator = "\x00"
 
 // topicKey is one key of Kafka's topic configuration.
 type topicKey struct {
@@ -158,10 +152,8 @@ func topicKeyCheck(key string) func(string) error {
 // batches if compression.type is producer.
 func NewTopic(server Server, topic map[string]string, codec batch.Codec) Topic {
 	values := make(map[string]string, len(topicKeys))
-	ordered := make([]string, len(topicKeys))
 	for i := range topicKeys {
-		ordered[i] = topicKeys[i].effective(server, topic).Value
-		values[topicKeys[i].topic] = ordered[i]
+		values[topicKeys[i].topic] = topicKeys[i].effective(server, topic).Value
 	}
 	number := func(key string) int64 {
 		n, _ := strconv.ParseInt(values[key], 10, 64) // validated
@@ -189,8 +181,6 @@ func NewTopic(server Server, topic map[string]string, codec batch.Codec) Topic {
 
 		TimestampBeforeMaxMs: number("message.timestamp.before.max.ms"),
 		TimestampAfterMaxMs:  number("message.timestamp.after.max.ms"),
-
-		values: strings.Join(ordered, valueSeparator),
 	}
 	c.MinCleanableRatio, _ = strconv.ParseFloat(values["min.cleanable.dirty.ratio"], 64) // validated
 	if !c.Recompress {

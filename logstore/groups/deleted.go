@@ -80,18 +80,8 @@ func (g *Groups) warnNotDeleted(cause error) {
 	}
 }
 
-// DeleteFormer durably deletes the commits for a former partition. It must be called before a new
-// partition of the same name is created. It returns ErrRecovering if __consumer_offsets isn't open
-// yet.
-//
-// Deprecated: Use DeleteFormerFrom.
-func (g *Groups) DeleteFormer(former layout.TopicPartition) error {
-	g.committing.Lock()
-	defer g.committing.Unlock()
-	return g.deleteCommits(selection{former.Topic, func(number int32, _ Committed) bool { return number == former.Partition }})
-}
-
-// DeleteFormerFrom is like DeleteFormer, for a partition and all later ones of its topic.
+// DeleteFormerFrom durably deletes the commits for a former partition and all later ones of its topic. It must be called
+// before a new partition of the same name is created. It returns ErrRecovering if __consumer_offsets isn't open yet.
 func (g *Groups) DeleteFormerFrom(first layout.TopicPartition) error {
 	g.committing.Lock()
 	defer g.committing.Unlock()

@@ -95,7 +95,7 @@ func (r *Reader) note(pos int64, size int, read func() (*view.Bytes, error)) (*v
 	return b, nil
 }
 
-// Pending reports whether Commit has anything to commit.
+// Pending reports whether CommitContext has anything to commit.
 func (r *Reader) Pending() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,13 +104,11 @@ func (r *Reader) Pending() bool {
 
 func (r *Reader) pending() bool { return r.of.Writable() && r.done > r.at.Next }
 
-// Commit commits the offset up to which all records were read. It is known only after the text was
+// CommitContext commits the offset up to which all records were read. It is known only after the text was
 // read completely and a further read has found its end. Records that were appended after that read
-// are left to the next reader. Commit does nothing if the store is read-only, or if someone else has
+// are left to the next reader. It does nothing if the store is read-only, or if someone else has
 // committed an offset for the group and partition since the reader was opened.
-func (r *Reader) Commit() error { return r.CommitContext(context.Background()) }
-
-// CommitContext is like Commit. The context limits how long it waits for a cluster.
+// The context limits how long it waits for a cluster.
 func (r *Reader) CommitContext(ctx context.Context) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

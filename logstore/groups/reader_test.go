@@ -45,7 +45,7 @@ func TestGroupReader(t *testing.T) {
 	}
 	commit := func(g *Reader, want string) {
 		t.Helper()
-		if err := g.Commit(); err != nil {
+		if err := g.CommitContext(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		s.checkCommitted(want)
@@ -80,7 +80,7 @@ func TestGroupReader(t *testing.T) {
 	commit(fresh, "g a-0 2, new a-0 7")
 	s.deleteTopic("a")
 	s.createTopic("a", 1, nil)
-	if err := g.Commit(); err != nil {
+	if err := g.CommitContext(t.Context()); err != nil {
 		t.Errorf("commit without new records: %v", err)
 	}
 	s.checkCommitted("")
@@ -132,7 +132,7 @@ func TestGroupReaderSkipsNothing(t *testing.T) {
 		}
 		lines := strings.SplitAfter(readAll(t, g, 0, most), "\n")
 		lines = lines[:len(lines)-1] // the last one is empty or incomplete
-		if err := g.Commit(); err != nil {
+		if err := g.CommitContext(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		g.Close()

@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
@@ -103,7 +104,7 @@ func (s *testStore) deleteTopic(name string) {
 func (s *testStore) produce(topic string, lines ...string) {
 	s.t.Helper()
 	p := s.partitions[layout.TopicPartition{Topic: topic, Partition: 0}]
-	if _, err := produce.New(p.Log).NewLineWriter().Write([]byte(strings.Join(lines, "\n") + "\n")); err != nil {
+	if _, err := produce.NewLineWriter(produce.New(p.Log), format.Values).Write([]byte(strings.Join(lines, "\n") + "\n")); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -116,6 +116,4 @@ type (
 	DamagedBatchesMu [99]struct{}
 	// GatheringMu guards the lines that wait to be appended as one batch.
 	GatheringMu [99]struct{}
-	// ConditionsMu is for a lock that guards the ongoing problems that were logged.
-	ConditionsMu [99]struct{}
 )

@@ -109,10 +109,9 @@ type writer struct {
 
 // opening is the state of opening the log, which has to read bytesToRead bytes.
 type opening struct {
-	// ready is closed when the log is open. openedEnd is written before that.
+	// ready is closed when the log is open.
 	ready                  chan struct{}
 	bytesRead, bytesToRead atomic.Int64
-	openedEnd              int64 // the end offset then
 	// admitted is set once Env.BeforeAppend has succeeded.
 	admitted atomic.Bool
 	// gotRecord is set once Env.AfterFirstRecord has returned.

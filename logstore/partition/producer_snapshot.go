@@ -211,18 +211,8 @@ func (p *Log) replayProducers(s *segment.Segment, from int64, reindex bool) erro
 	return nil // a roll or a clean shutdown writes them
 }
 
-// ExpireProducers forgets the producers that have written nothing since a time in milliseconds
-// since 1970.
-func (p *Log) ExpireProducers(since int64) {
-	if p.IsReady() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.producers.Expire(since)
-	}
-}
-
-// ExpireIdleProducers is like ExpireProducers, but keeps those that have written since the last call, whatever timestamps
-// their records have.
+// ExpireIdleProducers forgets the producers that have written nothing since a time in milliseconds since 1970. It keeps those
+// that have written since the last call, whatever timestamps their records have.
 func (p *Log) ExpireIdleProducers(since int64) {
 	if p.CheckUsable() != nil {
 		return

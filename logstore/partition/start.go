@@ -37,7 +37,6 @@ func (p *Log) Open() {
 			p.segs.Store(&[]*segment.Segment{}) // so that reads fail, too
 		}
 	}
-	p.openedEnd = p.end.Load()
 	close(p.ready)
 }
 
@@ -97,12 +96,6 @@ func (p *Log) admit() error {
 
 // Progress returns how much of the log has been read to open it.
 func (p *Log) Progress() Progress { return Progress{p.bytesRead.Load(), p.bytesToRead.Load()} }
-
-// OpenedEnd returns the end offset that the log had when it was opened.
-func (p *Log) OpenedEnd() int64 {
-	p.openIfDeferred()
-	return p.openedEnd
-}
 
 // RestoreOffsets sets the log start offset and the recovery point to those of the checkpoints.
 func (p *Log) RestoreOffsets() {

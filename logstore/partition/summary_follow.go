@@ -42,9 +42,9 @@ func (p *Log) openDeferred() {
 		p.setOffline(fmt.Errorf("open %s: %w", p.Name(), err)) // Refresh tries again
 		return
 	}
-	p.openedEnd = p.end.Load()
-	if durable := p.Durable(); p.openedEnd < durable {
-		p.Env.Log.Error("log ends below its recovery point, records are lost", slog.Int64("log-end-offset", p.openedEnd), slog.Int64("recovery-point", durable))
+	end := p.end.Load()
+	if durable := p.Durable(); end < durable {
+		p.Env.Log.Error("log ends below its recovery point, records are lost", slog.Int64("log-end-offset", end), slog.Int64("recovery-point", durable))
 	}
 }
 

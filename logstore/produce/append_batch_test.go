@@ -103,7 +103,7 @@ func TestRecordRules(t *testing.T) {
 			if stored := int64(2); c.want != nil && p.EndOffset() != 0 || c.want == nil && p.EndOffset() != stored {
 				t.Errorf("%d records are stored", p.EndOffset())
 			}
-			if n, err := p.NewLineWriter().Write([]byte("a line\n")); errors.Is(err, config.ErrInvalidRecord) != (c.key == "cleanup.policy") {
+			if n, err := NewLineWriter(p, format.Values).Write([]byte("a line\n")); errors.Is(err, config.ErrInvalidRecord) != (c.key == "cleanup.policy") {
 				t.Errorf("a line: %d, %v", n, err)
 			}
 		})
@@ -192,7 +192,7 @@ func TestProducedBatchIsStored(t *testing.T) {
 	} {
 		t.Run(c.codec+"/"+c.timestamps, func(t *testing.T) {
 			p, _ := newProducer(t, map[string]string{"compression.type": c.codec, "message.timestamp.type": c.timestamps})
-			write(t, p.NewLineWriter(), "first\n")
+			write(t, NewLineWriter(p, format.Values), "first\n")
 			if _, err := p.AppendBatch(wrongMax); err != nil {
 				t.Fatal(err)
 			}
@@ -235,7 +235,7 @@ func TestCompressionLevel(t *testing.T) {
 		var sizes [2][2]int64
 		for i, level := range levels {
 			p, _ := newProducer(t, map[string]string{"compression.type": codec, "compression." + codec + ".level": level})
-			write(t, p.NewLineWriter(), string(lines))
+			write(t, NewLineWriter(p, format.Values), string(lines))
 			sizes[i][0] = p.Bytes()
 			if _, err := p.AppendBatch(raw); err != nil {
 				t.Fatal(err)

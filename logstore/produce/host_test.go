@@ -93,7 +93,7 @@ func TestUTF16(t *testing.T) {
 			t.Errorf("%q in write.tsv: %d writes refused, %d records, %v", input, refused, p.EndOffset(), err)
 		}
 		host := &testHost{limit: 100}
-		w = p.NewLineWriter()
+		w = NewLineWriter(p, format.Values)
 		w.SetHost(host)
 		if err := writeInPieces(w, input, 3); err != nil || len(host.warnings) != 1 || !strings.HasPrefix(text(t, p, format.Values), input) {
 			t.Errorf("%q in write: %v, warnings %q", input, err, host.warnings)
@@ -142,8 +142,8 @@ func TestLargeBeforeCompression(t *testing.T) {
 		_, err := blob.Write([]byte(value))
 		for name, err := range map[string]error{
 			"blob":      errors.Join(err, blob.Flush()),
-			"one write": writeInPieces(p.NewLineWriter(), value+"\n", size+1),
-			"pieces":    writeInPieces(p.NewLineWriter(), value+"\n", 40_000),
+			"one write": writeInPieces(NewLineWriter(p, format.Values), value+"\n", size+1),
+			"pieces":    writeInPieces(NewLineWriter(p, format.Values), value+"\n", 40_000),
 			"tsv":       writeInPieces(NewLineWriter(p, format.TSV), `\N`+"\t"+value+"\n", 40_000),
 			"jsonl":     writeInPieces(NewLineWriter(p, format.JSONL), `{"value":"`+value+`"}`+"\n", 40_000),
 		} {
@@ -161,7 +161,7 @@ func TestLargeBeforeCompression(t *testing.T) {
 func TestHostLimitsUnfinishedLines(t *testing.T) {
 	for _, end := range []string{"and too long", strings.Repeat("x", pieceBytes)} {
 		p, _ := newProducer(t, nil)
-		w, host := p.NewLineWriter(), &testHost{limit: 10}
+		w, host := NewLineWriter(p, format.Values), &testHost{limit: 10}
 		w.SetHost(host)
 		write(t, w, "a long line that ends here\nbegun")
 		if _, err := w.Write([]byte(" one\ntwo\n" + end)); !errors.Is(err, errHost) || host.held != len("begun") || p.EndOffset() != 1 {
@@ -181,7 +181,7 @@ func TestLineWithGapIsRefused(t *testing.T) {
 	for _, begun := range []string{"", "begun"} {
 		for _, rest := range [][]string{{"\n"}, {"end\n"}, {"more", "end\n"}} {
 			p, _ := newProducer(t, nil)
-			w := p.NewLineWriter()
+			w := NewLineWriter(p, format.Values)
 			w.SetHost(&testHost{limit: 10})
 			write(t, w, "first\n"+begun)
 			for _, piece := range append([]string{"a part that is too long"}, rest...) {
@@ -204,7 +204,7 @@ func TestLargeAfterCompression(t *testing.T) {
 	for i := range value[205_000:] {
 		value[205_000+i] = byte(' ' + rng.IntN(95))
 	}
-	for name, w := range map[string]io.Writer{"write": p.NewLineWriter(), "write.blob": NewValueWriter(p, nil)} {
+	for name, w := range map[string]io.Writer{"write": NewLineWriter(p, format.Values), "write.blob": NewValueWriter(p, nil)} {
 		var err error
 		for piece := range slices.Chunk(value, 4096) {
 			_, failed := w.Write(piece)
@@ -220,7 +220,7 @@ func TestLargeAfterCompression(t *testing.T) {
 func TestInputEndsWithinLine(t *testing.T) {
 	for input, want := range map[string]string{"a": "", "a\nb\n": "", "a|b": "", "a\nb\nc": "3: the input ends within a line"} {
 		p, _ := newProducer(t, nil)
-		w, host := p.NewLineWriter(), &testHost{limit: 10}
+		w, host := NewLineWriter(p, format.Values), &testHost{limit: 10}
 		w.SetHost(host)
 		for part := range strings.SplitSeq(input, "|") {
 			if err := writeInPieces(w, part, 3); err != nil {

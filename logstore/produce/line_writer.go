@@ -64,9 +64,6 @@ func (w *LineWriter) SetEncoder(e format.Encoder) { w.syntax.Encoder = e }
 // SetRouter sets the router for records that may have a key. Call it before the first write.
 func (w *LineWriter) SetRouter(r format.Router) { w.syntax.Router = r }
 
-// NewLineWriter returns a writer that appends each line to the partition as a value.
-func (p *Producer) NewLineWriter() *LineWriter { return NewLineWriter(p, format.Values) }
-
 // Write appends all lines that end in b. If a line is invalid, none of them is stored, and Write
 // returns ErrInvalidLine, or ErrTooLarge if the record is over max.message.bytes. Except in the
 // format Values, blank lines, byte order marks and the CR of CRLF are ignored. An input that is compressed, an

@@ -93,7 +93,7 @@ func TestBadLineStaysInBuffer(t *testing.T) {
 // A compacted topic refuses values without keys, and its status has the line.
 func TestValuesForCompactedTopic(t *testing.T) {
 	p, _ := newProducer(t, map[string]string{"cleanup.policy": "compact"})
-	w := p.NewLineWriter()
+	w := NewLineWriter(p, format.Values)
 	for _, c := range []struct {
 		write          string
 		line, from, to int64
@@ -116,7 +116,7 @@ func TestPartlyStoredRequest(t *testing.T) {
 	p, d := newProducer(t, map[string]string{"segment.bytes": "20000"})
 	request := strings.Repeat(strings.Repeat("y", 99)+"\n", 500)
 	failOn(d, "Create", syscall.ENOSPC)
-	w := p.NewLineWriter()
+	w := NewLineWriter(p, format.Values)
 	n, err := w.Write([]byte(request))
 	if !errors.Is(err, syscall.ENOSPC) || n == 0 || n%100 != 0 || p.EndOffset() != int64(n/100) {
 		t.Fatalf("wrote %d, end %d, %v", n, p.EndOffset(), err)
@@ -139,7 +139,7 @@ func TestPartlyStoredBufferComesAgain(t *testing.T) {
 		buffer = fmt.Appendf(buffer, "%099d\n", i)
 	}
 	failOn(d, "Create", syscall.ENOSPC)
-	w := p.NewLineWriter()
+	w := NewLineWriter(p, format.Values)
 	for range 2 {
 		n, _ := w.Write(buffer)
 		if _, err := w.Write(buffer[n:]); n == 0 || !errors.Is(err, syscall.ENOSPC) {
@@ -156,7 +156,7 @@ func TestPartlyStoredBufferComesAgain(t *testing.T) {
 // Text that is dropped as the rest of a lost line fails the close, if no newline comes.
 func TestDroppedTextFailsFlush(t *testing.T) {
 	p, _ := newProducer(t, map[string]string{"max.message.bytes": "200"})
-	w := p.NewLineWriter()
+	w := NewLineWriter(p, format.Values)
 	_, refused := w.Write([]byte(strings.Repeat("x", 300)))
 	write(t, w, "more")
 	if err := w.Flush(); refused == nil || !errors.Is(err, ErrTooLarge) || p.EndOffset() != 0 {
@@ -167,7 +167,7 @@ func TestDroppedTextFailsFlush(t *testing.T) {
 // If writing the end of a line fails, Flush doesn't store its beginning.
 func TestIncompleteLineIsNotFlushed(t *testing.T) {
 	p, d := newProducer(t, nil)
-	w := p.NewLineWriter()
+	w := NewLineWriter(p, format.Values)
 	write(t, w, "one\nhel")
 	d.Fail(func(op memdisk.Op) error {
 		if op.Name == "WriteAt" && strings.HasSuffix(op.Path, layout.SuffixLog) {
@@ -191,7 +191,7 @@ func TestIncompleteLineIsNotFlushed(t *testing.T) {
 // writes fail in between.
 func TestLinesAfterTooLongLine(t *testing.T) {
 	p, d := newProducer(t, map[string]string{"max.message.bytes": "200"})
-	w := p.NewLineWriter()
+	w := NewLineWriter(p, format.Values)
 	write := func(text string, want error) {
 		t.Helper()
 		if _, err := w.Write([]byte(text)); !errors.Is(err, want) {
@@ -261,7 +261,7 @@ func TestBatchesStayWithinLimits(t *testing.T) {
 func TestBuffersThatBeginAlike(t *testing.T) {
 	for _, end := range []string{"", "cut"} {
 		p, d := newProducer(t, nil)
-		w := p.NewLineWriter()
+		w := NewLineWriter(p, format.Values)
 		write(t, w, "first\nhalf")
 		failOn(d, "WriteAt", syscall.ENOSPC)
 		for i := range 3 {
@@ -304,7 +304,7 @@ func TestRefusedAfterRepeatedWrite(t *testing.T) {
 func TestRefusedIsWithdrawn(t *testing.T) {
 	for _, hasOther := range []bool{false, true} {
 		p, _ := newProducer(t, map[string]string{"cleanup.policy": "compact"})
-		w := p.NewLineWriter()
+		w := NewLineWriter(p, format.Values)
 		if _, err := w.Write([]byte("one\ntwo\n")); err == nil {
 			t.Fatal("a line without a key was stored")
 		}

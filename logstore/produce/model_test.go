@@ -100,7 +100,6 @@ func oneOf[T any](random *rand.Rand, choices ...T) T { return choices[random.Int
 
 func (f *modelFile) Name() string                   { return "t" }
 func (f *modelFile) Config() config.Topic           { return f.config }
-func (f *modelFile) Single() *Producer              { return nil }
 func (f *modelFile) Hold(int) error                 { return nil }
 func (f *modelFile) Warn(int64, string, string)     {}
 func (f *modelFile) Choose(int) ([]Log, int, error) { return f.logs, f.random.IntN(len(f.logs)), nil }

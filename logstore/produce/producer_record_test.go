@@ -10,7 +10,7 @@ import (
 	"klogfs/logstore/format"
 )
 
-// A record without a timestamp gets the current time. A record can also have a timestamp in 1970.
+// A record without a timestamp gets the current time. A line of JSONL can also have a timestamp in 1970.
 func TestAppendTimestamps(t *testing.T) {
 	p, _ := newProducer(t, nil)
 	v := []byte("v")
@@ -21,9 +21,6 @@ func TestAppendTimestamps(t *testing.T) {
 		{format.ProducerRecord{Value: v}, testNow},
 		{format.ProducerRecord{Timestamp: -1, Value: v}, testNow},
 		{format.ProducerRecord{Timestamp: 1, Value: v}, 1},
-		{format.ProducerRecord{Timestamp: format.TimestampAt(0), Value: v}, 0},
-		{format.ProducerRecord{Timestamp: format.TimestampAt(-1), Value: v}, testNow},
-		{format.ProducerRecord{Timestamp: format.TimestampAt(5), Value: v}, 5},
 	} {
 		if _, err := p.Append(tc.record); err != nil {
 			t.Fatal(err)
@@ -52,7 +49,7 @@ func TestAppendTimestamps(t *testing.T) {
 // stays different from an empty one.
 func TestAppendRecords(t *testing.T) {
 	p, _ := newProducer(t, nil)
-	write(t, p.NewLineWriter(), "before\n")
+	write(t, NewLineWriter(p, format.Values), "before\n")
 	records := []format.ProducerRecord{
 		{Timestamp: 1000, Key: []byte("k"), Value: []byte("v"), Headers: []batch.RecordHeader{{Key: []byte("h")}, {Key: []byte("h"), Value: []byte{}}}},
 		{Timestamp: 5, Key: []byte{}, Value: nil},

@@ -92,7 +92,9 @@ func TestExpiredProducers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p.ExpireProducers(1001)
+	for range 2 { // the first call keeps those that have written before it
+		p.ExpireIdleProducers(1001)
+	}
 	if _, err := p.AppendBatch(testbatch.Sent(t, 1000, false, 1, 0, 9, 1)); err != nil {
 		t.Errorf("append as a forgotten producer: %v", err)
 	}

@@ -83,6 +83,8 @@ func (e *encodedLines) note(kind, end int, w diagnose.Warning) {
 	}
 }
 
+var tab = []byte("\t")
+
 // warningAt needs advice that applies both to a mount and to klogfs produce.
 func warningAt(end int, w diagnose.Warning) Warning {
 	return Warning{End: end, Message: w.Message, Detail: w.Advice.Mount}

@@ -19,11 +19,6 @@ type Target interface {
 	// Choose returns all partitions in order, and the number of the one for records without a key.
 	// size is the size of the data to be written, in bytes.
 	Choose(size int) (parts []Log, keyless int, err error)
-	// Single returns the only partition that records can be appended to. It returns nil for a
-	// topic, and for a partition of a cluster.
-	//
-	// Deprecated: nothing calls it. Return nil.
-	Single() *Producer
 	// Refuse stores the last refused line for the status. The zero line withdraws it, because a repeated write has stored it.
 	Refuse(line partition.RefusedLine)
 }
@@ -51,11 +46,6 @@ type Encoding struct {
 
 // Choose implements Target.
 func (p *Producer) Choose(int) ([]Log, int, error) { return []Log{p}, 0, nil }
-
-// Single implements Target.
-//
-// Deprecated: nothing calls it.
-func (p *Producer) Single() *Producer { return p }
 
 // Refuse implements Target.
 func (p *Producer) Refuse(line partition.RefusedLine) { p.refused.Store(line) }

@@ -117,7 +117,8 @@ func (s *Segment) offsetEntries() int {
 	return s.unreadOffsets/index.OffsetEntrySize + s.builder.OffsetEntries()
 }
 
-// indexesFull is like Builder.Full, but also counts the entries that resume hasn't read.
+// indexesFull reports whether one of the index files has reached maxBytes (segment.index.bytes). The time index needs
+// space for the final entry. The entries that resume hasn't read count, too.
 func (s *Segment) indexesFull(maxBytes int) bool {
 	_, omitted := s.omitted()
 	timeEntries := omitted/index.TimeEntrySize + s.builder.Times().Len()

@@ -116,7 +116,7 @@ func (r *Reader) SizeContext(ctx context.Context) (int64, error) {
 // ReadContext returns size bytes from a position, or fewer if the text ends. A canceled read doesn't affect
 // later ones.
 func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
-	return r.readAt(ctx, pos, size, ctx.Value(pagesKey{}) != nil)
+	return r.readAt(ctx, pos, size, false)
 }
 
 // ReadPages is like ReadContext, for reads with which the kernel fills its page cache.

@@ -59,7 +59,7 @@ func announceWhileReadingTransactions(t *testing.T) {
 	}
 	gate.Store(nil)
 	close(closed)
-	if n, err := v.Size(); n != text || err != nil {
+	if n, err := v.SizeContext(t.Context()); n != text || err != nil {
 		t.Errorf("the text has %d bytes, want %d, %v", n, text, err)
 	}
 	if size, err := v.AnnounceAtOnce(t.Context()); !size.Exact || size.Bytes != text || err != nil {
@@ -103,7 +103,7 @@ func TestMeasureAfterTruncation(t *testing.T) {
 		s.env.Isolation, s.opts.CacheDir = isolation, "/cache"
 		l := s.open(t, "t", false, nil)
 		v := l.View(format.Values)
-		before, err := v.Size()
+		before, err := v.SizeContext(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -113,7 +113,7 @@ func TestMeasureAfterTruncation(t *testing.T) {
 		if err := l.Log.Refresh(); err != nil {
 			t.Fatal(err)
 		}
-		after, err := v.Size()
+		after, err := v.SizeContext(t.Context())
 		want := before - int64(len(testbatch.Lines(9900, 10_000, "a")))
 		if measured := s.opts.Measured.Load(); err != nil || after != want || measured > int64(len(last)) {
 			t.Errorf("%s: the text has %d bytes, want %d; %d bytes were measured, %v", isolation, after, want, measured, err)

@@ -90,7 +90,7 @@ func TestUpdateDuringCleaning(t *testing.T) {
 	l.refresh(t)
 	cleanSegment(t, d, 0, testbatch.Log(t, 7, 8, "a"))
 	l.refresh(t)
-	if _, err := r.Size(); err != nil {
+	if _, err := r.SizeContext(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := string(first.B)+readFrom(t, r, 1, 1000), testbatch.Lines(0, 20, "a"); got != want {
@@ -199,7 +199,7 @@ func (l *testLog) measureFirst(t *testing.T) {
 // checkSize checks that a view is as long as a text.
 func checkSize(t *testing.T, r *Reader, text string) {
 	t.Helper()
-	if n, err := r.Size(); err != nil || n != int64(len(text)) {
+	if n, err := r.SizeContext(t.Context()); err != nil || n != int64(len(text)) {
 		t.Fatalf("the view has a size of %d, %v, want %d", n, err, len(text))
 	}
 }

@@ -147,7 +147,7 @@ func TestDeleteRecordsInTransaction(t *testing.T) {
 		v := p.View(format.Values)
 		sizes := func(want int64) {
 			t.Helper()
-			if n, err := v.Size(); n != want || err != nil {
+			if n, err := v.SizeContext(t.Context()); n != want || err != nil {
 				t.Errorf("%v: the text has %d bytes, want %d, %v", kind, n, want, err)
 			}
 		}

@@ -60,7 +60,7 @@ func TestStopsAtDamage(t *testing.T) {
 
 func checkStopsAt(t *testing.T, v *View, size int, damaged int64) {
 	t.Helper()
-	end, err := v.Size()
+	end, err := v.SizeContext(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestSkipsLateDamage(t *testing.T) {
 	s := newStore(d)
 	s.opts.SkipCorrupt = true
 	v := s.open(t, "t", false, nil).View(format.Values)
-	if _, err := v.Size(); err != nil {
+	if _, err := v.SizeContext(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	f, err := d.Edit(segmentPath(4))
@@ -146,7 +146,7 @@ func TestCanceledReadAtDamage(t *testing.T) {
 	d := memdisk.New()
 	writeFile(t, d, segmentPath(0), log)
 	v := newStore(d).open(t, "t", false, nil).View(format.Values)
-	if size, err := v.Size(); err != nil || size != 4 {
+	if size, err := v.SizeContext(t.Context()); err != nil || size != 4 {
 		t.Fatalf("%d bytes, %v", size, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

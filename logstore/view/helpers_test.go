@@ -120,7 +120,7 @@ func readAll(t testing.TB, v *View, size int) string {
 	r := v.Open()
 	defer r.Close()
 	text := readFrom(t, r, 0, size)
-	if n, err := v.Size(); err != nil || n != int64(len(text)) {
+	if n, err := v.SizeContext(t.Context()); err != nil || n != int64(len(text)) {
 		t.Fatalf("the view has a size of %d, %v, but %d bytes", n, err, len(text))
 	}
 	return text

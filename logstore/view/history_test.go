@@ -134,7 +134,7 @@ func (h *history) removeSegments(i, j int) {
 func (h *history) look() {
 	_, err := h.view.IsExact(h.t.Context())
 	if err == nil && h.random.IntN(2) == 0 {
-		_, err = h.view.Size()
+		_, err = h.view.SizeContext(h.t.Context())
 	}
 	if err != nil {
 		h.t.Fatal(err)

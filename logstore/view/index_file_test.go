@@ -253,7 +253,7 @@ func TestIndexUpToOpenTransaction(t *testing.T) {
 		s := newStore(d)
 		s.opts.CacheDir, s.env.Isolation = "/cache", txn.ReadCommitted
 		l := s.open(t, "t", false, nil)
-		if size, err := l.View(format.Values).Size(); size != text || err != nil {
+		if size, err := l.View(format.Values).SizeContext(t.Context()); size != text || err != nil {
 			t.Errorf("the text has %d bytes, want %d, %v", size, text, err)
 		}
 		if n := s.opts.Measured.Load(); i > 0 && n > int64(len(content)-len(settled)) {
@@ -363,7 +363,7 @@ func TestAppendWhileMeasuring(t *testing.T) {
 	d.gate.Store(&gate)
 	measured := make(chan error, 1)
 	go func() {
-		_, err := l.View(format.Values).Size()
+		_, err := l.View(format.Values).SizeContext(t.Context())
 		measured <- err
 	}()
 	<-d.waiting

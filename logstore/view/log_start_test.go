@@ -30,7 +30,7 @@ func TestLogStartWithinSegment(t *testing.T) {
 	if got := readAll(t, v, 1000); got != want {
 		t.Errorf("got %d bytes, want %d", len(got), len(want))
 	}
-	size, err := v.Size()
+	size, err := v.SizeContext(t.Context())
 	if measured := s.opts.Measured.Load(); err != nil || size != int64(len(want)) || measured > l.Log.Bytes()/5 {
 		t.Errorf("size %d, want %d; measured %d of %d bytes; %v", size, len(want), measured, l.Log.Bytes(), err)
 	}

@@ -145,8 +145,7 @@ func TestLookahead(t *testing.T) {
 		}},
 		{"compacted", format.TSV, false, func(l *testLog) {
 			l.Log.Shared.AllowGaps = func(map[*partition.Log]int64) error { return nil }
-			store := clean.Store{Env: l.Log.Shared}
-			if _, err := clean.New(store, nil).Compactor(l.Log).Compact(t.Context()); err != nil {
+			if _, err := clean.New(l.Log.Shared, nil).Compactor(l.Log).Compact(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}},

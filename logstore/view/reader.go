@@ -55,10 +55,7 @@ func (r *Reader) ifIdle(free func()) {
 	}
 }
 
-// Size returns the current length of the view in bytes.
-func (r *Reader) Size() (int64, error) { return r.view.Size() }
-
-// SizeContext is like Size, but can be canceled.
+// SizeContext returns the current length of the view in bytes.
 func (r *Reader) SizeContext(ctx context.Context) (int64, error) { return r.view.SizeContext(ctx) }
 
 // Close closes the reader. It waits for a read in progress.

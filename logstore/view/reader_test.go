@@ -223,7 +223,7 @@ func TestViewAfterCanceledReader(t *testing.T) {
 	}
 	r.Close()
 	want := "\\N\tfirst\n\\N\tsecond\n"
-	if n, err := v.Size(); n != int64(len(want)) || err != nil {
+	if n, err := v.SizeContext(t.Context()); n != int64(len(want)) || err != nil {
 		t.Errorf("the view has a size of %d, %v, want %d", n, err, len(want))
 	}
 	if got := readAll(t, v, 100); got != want {
@@ -278,14 +278,13 @@ func TestCompactedAfterDeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := l.View(format.Values)
-	if n, err := v.Size(); err != nil || n != int64(len(want)) {
+	if n, err := v.SizeContext(t.Context()); err != nil || n != int64(len(want)) {
 		t.Errorf("the view has a size of %d, %v, want %d", n, err, len(want))
 	}
 	r := v.Open()
 	defer r.Close()
 	l.Log.Shared.AllowGaps = func(map[*partition.Log]int64) error { return nil }
-	store := clean.Store{Env: l.Log.Shared}
-	if _, err := clean.New(store, nil).Compactor(l.Log).Compact(t.Context()); err != nil {
+	if _, err := clean.New(l.Log.Shared, nil).Compactor(l.Log).Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	b, err := r.Read(0, 1000)

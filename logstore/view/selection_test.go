@@ -244,7 +244,7 @@ func TestSelectionsAreBounded(t *testing.T) {
 	before := heap()
 	const views = 20_000
 	for i := range int64(views) {
-		if _, err := l.Select(format.Values, Selection{From: i % 300, To: i%300 + 2, Since: i, Before: 1 << 60}).Size(); err != nil {
+		if _, err := l.Select(format.Values, Selection{From: i % 300, To: i%300 + 2, Since: i, Before: 1 << 60}).SizeContext(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

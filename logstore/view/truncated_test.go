@@ -59,7 +59,7 @@ func TestTransactionEndsAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.truncate(t, 4)
-	if _, err := r.Size(); err != nil {
+	if _, err := r.SizeContext(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	l.appendBatch(t, testbatch.Marker(t, 0, 1, batch.ControlCommit))

@@ -55,10 +55,7 @@ type View struct {
 	cachedSize int64
 }
 
-// Size returns the current length of the text in bytes.
-func (v *View) Size() (int64, error) { return v.SizeContext(context.Background()) }
-
-// SizeContext is like Size, but can be canceled. It may take long, because text that wasn't
+// SizeContext returns the current length of the text in bytes. It may take long, because text that wasn't
 // measured before is decoded.
 func (v *View) SizeContext(ctx context.Context) (int64, error) {
 	return v.size(ctx, v.newGoal(wholeText))

@@ -1,4 +1,4 @@
-// Package properties knows the keys of Kafka's configuration that the public package config doesn't name: those that only
+// Package properties knows the keys of Kafka's configuration that package config doesn't name: those that only
 // the endpoint for Kafka's clients reads, and those for features that one node lacks.
 package properties
 

@@ -44,7 +44,7 @@ func LogTo(log *slog.Logger) func(Status) {
 	}
 }
 
-// List has a Status for each quota and broker. Exported methods would become part of the public API, through package fs.
+// List has a Status for each quota and broker.
 type List []Status
 
 // Changes returns the quotas that have begun to apply between two lists, or have ended.

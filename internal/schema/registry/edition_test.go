@@ -1,6 +1,7 @@
 package registry_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -110,7 +111,7 @@ func TestOldReaderAfterCleaning(t *testing.T) {
 	s.register(1, "a")
 	fixture.Eventually(t, func() bool { return !strings.Contains(s.text("t"), "error") })
 	teststore.Roll(t, p)
-	_, err = s.Compact(t.Context())
+	_, err = s.CompactTopics(t.Context(), teststore.AllTopics)
 	must(t, err)
 
 	checkCount(t, s.text("t"), `{"a":`, 40)
@@ -215,7 +216,7 @@ func TestModel(t *testing.T) {
 	for i := range 4 {
 		readers.Go(func() {
 			for random := rand.New(rand.NewPCG(1, uint64(i))); ; {
-				if err := readTwice(p.Select([]format.Format{format.Decoded, format.JSONL}[i%2], view.From(int64(i/2))), random); err != nil {
+				if err := readTwice(t.Context(), p.Select([]format.Format{format.Decoded, format.JSONL}[i%2], view.From(int64(i/2))), random); err != nil {
 					t.Error(err)
 				}
 				select {
@@ -246,7 +247,7 @@ func TestModel(t *testing.T) {
 	s.await("t", want.String())
 }
 
-func readTwice(v *view.View, random *rand.Rand) error {
+func readTwice(ctx context.Context, v *view.View, random *rand.Rand) error {
 	r := v.Open()
 	defer r.Close()
 	text, err := readFrom(r, 0)
@@ -258,7 +259,7 @@ func readTwice(v *view.View, random *rand.Rand) error {
 			return fmt.Errorf("schema %d is missing, although it was there", id)
 		}
 	}
-	if size, err := r.Size(); err != nil || size < int64(len(text)) {
+	if size, err := r.SizeContext(ctx); err != nil || size < int64(len(text)) {
 		return fmt.Errorf("the size is %d, %v after %d bytes", size, err, len(text)) //nolint:errorlint // it may be nil
 	}
 	pos := random.IntN(len(text) + 1)

@@ -152,7 +152,7 @@ func readAll(t *testing.T, v *view.View) string {
 	defer r.Close()
 	text, err := readFrom(r, 0)
 	must(t, err)
-	if size, err := r.Size(); err != nil || size != int64(len(text)) {
+	if size, err := r.SizeContext(t.Context()); err != nil || size != int64(len(text)) {
 		t.Fatalf("the size is %d, %v, but the text has %d bytes", size, err, len(text))
 	}
 	return text

@@ -82,7 +82,7 @@ func TestOldReaderKeepsSavedSizes(t *testing.T) {
 	s.register(1, "a")
 	s.await("t", want)
 	s.measure()
-	_, err = old.Size()
+	_, err = old.SizeContext(t.Context())
 	must(t, err)
 	old.Close()
 	teststore.Close(t, s.Store)

@@ -47,7 +47,7 @@ func TestTopicChanges(t *testing.T) {
 			p := s.topic(registry.DefaultTopic)
 			s.add(registry.DefaultTopic, logstore.ProducerRecord{Key: registration(1, "").Key})
 			teststore.Roll(s.t, p)
-			_, err := s.Compact(s.t.Context())
+			_, err := s.CompactTopics(s.t.Context(), teststore.AllTopics)
 			must(s.t, err)
 			if _, err := p.Locate(0); err == nil {
 				s.t.Fatal("the schema is still in the log")

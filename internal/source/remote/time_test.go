@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
+	"klogfs/logstore/txn"
 )
 
 // searchedCluster answers searches by time as Kafka does. Its logs have the timestamps 0, 10, … 990 at the same offsets.
@@ -58,7 +59,7 @@ func (c *searchedCluster) Ends(ctx context.Context, _ cluster.Broker, all []clus
 	return forEach(all, cluster.End{Offset: offset, Timestamp: timestamp, Err: err}), nil
 }
 
-func (c *searchedCluster) open(t *testing.T, isolation logstore.Isolation) []*Partition {
+func (c *searchedCluster) open(t *testing.T, isolation txn.Isolation) []*Partition {
 	t.Helper()
 	opts := source.Options{Timeout: time.Minute}
 	opts.CacheDir = t.TempDir()

@@ -48,11 +48,6 @@ func (p *Partition) ChooseKeyless(size, n int) int {
 	return t.s.opts.Partitioner.Partition(nil, n, sticky)
 }
 
-// Single implements produce.Target.
-//
-// Deprecated: nothing calls it.
-func (t *Topic) Single() *produce.Producer { return nil }
-
 // Refuse implements produce.Target.
 func (t *Topic) Refuse(line partition.RefusedLine) { t.refused.Store(line) }
 
@@ -77,11 +72,6 @@ func (p *Partition) Config() config.Topic { return p.topic.Config() }
 
 // Choose implements produce.Target.
 func (p *Partition) Choose(int) ([]produce.Log, int, error) { return []produce.Log{p}, 0, nil }
-
-// Single implements produce.Target.
-//
-// Deprecated: nothing calls it.
-func (p *Partition) Single() *produce.Producer { return nil }
 
 // Refuse implements produce.Target.
 func (p *Partition) Refuse(line partition.RefusedLine) { p.refused.Store(line) }

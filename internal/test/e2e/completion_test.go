@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/fs"
+	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
 )
 
@@ -106,7 +106,7 @@ func completionHome(t *testing.T) string {
 		klogfs completion bash > .scripts/completions/klogfs; klogfs completion zsh > .scripts/_klogfs; klogfs completion fish > .scripts/klogfs.fish
 		ln -s `+fixture.Unpack(t, "logs")+` broker`)
 	for _, group := range append([]string{"8\ntouch ran\n"}, hostileGroups...) {
-		name, _ := fs.GroupName(group)
+		name, _ := tree.Escape(group)
 		if err := os.WriteFile(filepath.Join(point, "groups", name, "orders-0", "offset"), []byte("0\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}

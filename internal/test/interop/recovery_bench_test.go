@@ -10,6 +10,8 @@ import (
 
 	"klogfs/internal/test/kafkatest"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/produce"
 )
 
 // crash is a script that makes a log directory look as after a crash. It removes all indexes and
@@ -72,7 +74,7 @@ func makeLog(b *testing.B, dir string) int64 {
 		b.Fatal(err)
 	}
 	request := bytes.Repeat(append(bytes.Repeat([]byte("x"), 97), '\n'), 8000)
-	w := p.NewLineWriter()
+	w := produce.NewLineWriter(p, format.Values)
 	for p.Bytes() < 1<<30 {
 		if _, err := w.Write(request); err != nil {
 			b.Fatal(err)

@@ -67,7 +67,7 @@ func checkModel(rt *rapid.T, t *testing.T, p *logstore.Partition, model []string
 	if got := teststore.Text(t, p, format.Values); got != want {
 		rt.Fatalf("values differ: %d bytes, want %d", len(got), len(want))
 	}
-	if size, err := p.View(format.Values).Size(); err != nil || size != int64(len(want)) {
+	if size, err := p.View(format.Values).SizeContext(t.Context()); err != nil || size != int64(len(want)) {
 		rt.Fatalf("size %d (%v), want %d", size, err, len(want))
 	}
 	at := rapid.IntRange(0, len(want)).Draw(rt, "at")

@@ -48,7 +48,7 @@ func BenchmarkAppend(b *testing.B) {
 		for _, codec := range []string{"producer", "zstd"} {
 			b.Run(fmt.Sprintf("lines=%d/compression.type=%s", lines, codec), func(b *testing.B) {
 				p := benchTopic(b, map[string]string{"compression.type": codec, "segment.bytes": "67108864"})
-				w, request := p.NewLineWriter(), benchLines(lines)
+				w, request := produce.NewLineWriter(p, format.Values), benchLines(lines)
 				b.SetBytes(int64(len(request)))
 				b.ReportAllocs()
 				for b.Loop() {
@@ -66,7 +66,7 @@ func BenchmarkAppendFormat(b *testing.B) {
 	for _, f := range []format.Format{format.Values, format.TSV, format.JSONL} {
 		b.Run("format="+f.String(), func(b *testing.B) {
 			from := benchTopic(b, nil)
-			if _, err := from.NewLineWriter().Write(benchLines(5000)); err != nil {
+			if _, err := produce.NewLineWriter(from, format.Values).Write(benchLines(5000)); err != nil {
 				b.Fatal(err)
 			}
 			w, request := produce.NewLineWriter(benchTopic(b, map[string]string{"segment.bytes": "67108864"}), f), []byte(teststore.Text(b, from, f))
@@ -116,7 +116,7 @@ func BenchmarkLocate(b *testing.B) {
 			const records = 200000
 			request := benchLines(records)
 			p := benchTopic(b, map[string]string{"segment.bytes": fmt.Sprint(len(request)*11/10/segments + 4096)})
-			if _, err := p.NewLineWriter().Write(request); err != nil {
+			if _, err := produce.NewLineWriter(p, format.Values).Write(request); err != nil {
 				b.Fatal(err)
 			}
 			b.ReportAllocs()
@@ -132,7 +132,7 @@ func BenchmarkLocate(b *testing.B) {
 // BenchmarkOffsetForTime finds records by time.
 func BenchmarkOffsetForTime(b *testing.B) {
 	p := benchTopic(b, nil)
-	w, request := p.NewLineWriter(), benchLines(10000)
+	w, request := produce.NewLineWriter(p, format.Values), benchLines(10000)
 	for range 50 {
 		if _, err := w.Write(request); err != nil {
 			b.Fatal(err)
@@ -156,7 +156,7 @@ func BenchmarkValues(b *testing.B) {
 	for _, codec := range []string{"producer", "lz4", "zstd"} {
 		b.Run("compression.type="+codec, func(b *testing.B) {
 			p := benchTopic(b, map[string]string{"compression.type": codec})
-			w, request := p.NewLineWriter(), benchLines(10000)
+			w, request := produce.NewLineWriter(p, format.Values), benchLines(10000)
 			for range 20 {
 				if _, err := w.Write(request); err != nil {
 					b.Fatal(err)
@@ -200,7 +200,7 @@ func benchmarkRecovery(b *testing.B, lines, segments int) {
 	dir := b.TempDir()
 	s := openStore(b, dir, logstore.Options{})
 	p := teststore.NewTopic(b, s, "t", map[string]string{"segment.bytes": fmt.Sprint(size / segments)})
-	w, request := p.NewLineWriter(), benchLines(lines)
+	w, request := produce.NewLineWriter(p, format.Values), benchLines(lines)
 	for p.Bytes() < size-int64(2*len(request)) {
 		if _, err := w.Write(request); err != nil {
 			b.Fatal(err)
@@ -259,7 +259,7 @@ func BenchmarkRetention(b *testing.B) {
 	}
 	b.ReportMetric(logs*segments, "segments")
 	for b.Loop() {
-		if _, err := s.ApplyRetention(); err != nil {
+		if _, err := s.ApplyRetentionToTopics(teststore.AllTopics); err != nil {
 			b.Fatal(err)
 		}
 	}

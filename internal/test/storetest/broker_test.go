@@ -131,7 +131,7 @@ func TestReadOnInReplacedFile(t *testing.T) {
 		p := teststore.Partition(t, s, "p-0")
 		r := p.View(format.Values).Open()
 		defer r.Close()
-		_, err := r.Size()
+		_, err := r.SizeContext(t.Context())
 		if err == nil {
 			_, err = p.Locate(65) // this closes the other file
 		}

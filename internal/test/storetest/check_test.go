@@ -22,6 +22,7 @@ import (
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/produce"
 )
 
 // TestCheckOfGrowingStore checks that no damage is found in a store while records are appended.
@@ -30,7 +31,7 @@ func TestCheckOfGrowingStore(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir, logstore.Options{Config: config.Server{"log.segment.bytes": "20000", "log.index.interval.bytes": "100"}})
 	p := teststore.NewTopic(t, s, "t", nil)
-	w := p.NewLineWriter()
+	w := produce.NewLineWriter(p, format.Values)
 	const maxRecords = 20_000 // otherwise, each check would take longer than the one before
 	checkWhile(t, dir, maxRecords, func(i int) error {
 		_, err := fmt.Fprintf(w, "record %d\n", i)

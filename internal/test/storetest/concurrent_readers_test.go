@@ -99,7 +99,7 @@ func lookAt(t *testing.T, v *view.View) {
 		_, err = v.IsExact(t.Context())
 	}
 	if err == nil {
-		_, err = v.Size()
+		_, err = v.SizeContext(t.Context())
 	}
 	if err != nil {
 		t.Error(err)

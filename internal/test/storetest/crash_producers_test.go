@@ -13,7 +13,9 @@ import (
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/produce"
 	"klogfs/logstore/txn"
 )
 
@@ -46,7 +48,7 @@ func (w *producerWorld) step(t testing.TB) {
 			w.open[id] = false
 		}
 	case n < 16:
-		_, _ = p.NewLineWriter().Write([]byte("a line\n")) // it may fail; the log is verified later
+		_, _ = produce.NewLineWriter(p, format.Values).Write([]byte("a line\n")) // it may fail; the log is verified later
 	case n < 19:
 		_ = p.Sync() // as above
 	default:

@@ -12,9 +12,12 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/produce"
 )
 
 // promise is what a store has promised about the records of a topic with one partition.
@@ -142,7 +145,7 @@ func (w *world) append(name string, n int) {
 	}
 	text := strings.Join(lines, "\n") + "\n"
 	offline := w.partition(name).Views.Log.CheckUsable() != nil
-	writer, done := w.partition(name).NewLineWriter(), 0
+	writer, done := produce.NewLineWriter(w.partition(name), format.Values), 0
 	for done < len(text) {
 		n, err := writer.Write([]byte(text[done:]))
 		if done += n; err != nil {
@@ -199,7 +202,7 @@ func (w *world) deleteRecords(name string) {
 
 // retain applies retention. Other tests check what it deletes. Here it must stay deleted.
 func (w *world) retain() {
-	_, err := w.s.ApplyRetention()
+	_, err := w.s.ApplyRetentionToTopics(teststore.AllTopics)
 	for name, p := range w.promises {
 		part, unknown := w.s.Partition(layout.TopicPartition{Topic: name, Partition: 0})
 		if unknown != nil {

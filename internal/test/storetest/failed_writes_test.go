@@ -40,7 +40,7 @@ func TestWriteError(t *testing.T) {
 					}
 					return nil
 				})
-				w := p.NewLineWriter()
+				w := produce.NewLineWriter(p, format.Values)
 				line := strings.Repeat("x", 200) + "\n" // so that the log rolls
 				if n, err := w.Write([]byte(line)); !errors.Is(err, errno) || n != 0 {
 					t.Fatalf("write: %d, %v", n, err)
@@ -77,7 +77,7 @@ func TestFailedSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.set(func(string, string) error { return nil })
-	if _, err := p.NewLineWriter().Write([]byte("two\n")); !errors.Is(err, partition.ErrOffline) {
+	if _, err := produce.NewLineWriter(p, format.Values).Write([]byte("two\n")); !errors.Is(err, partition.ErrOffline) {
 		t.Fatalf("append after a failed sync: %v", err)
 	}
 	if p.Status().Offline == "" {
@@ -112,7 +112,7 @@ func TestFailedFlushMessages(t *testing.T) {
 		}
 		return nil
 	})
-	if n, err := p.NewLineWriter().Write([]byte("a\nb\n")); !errors.Is(err, syscall.EIO) || n != 0 {
+	if n, err := produce.NewLineWriter(p, format.Values).Write([]byte("a\nb\n")); !errors.Is(err, syscall.EIO) || n != 0 {
 		t.Errorf("%d, %v", n, err)
 	}
 	d.set(func(string, string) error { return nil })
@@ -233,7 +233,7 @@ func TestUnreadablePartition(t *testing.T) {
 	if st.Offline == "" || st.Writable {
 		t.Errorf("%+v", st)
 	}
-	if _, err := p.NewLineWriter().Write([]byte("x\n")); !errors.Is(err, partition.ErrOffline) {
+	if _, err := produce.NewLineWriter(p, format.Values).Write([]byte("x\n")); !errors.Is(err, partition.ErrOffline) {
 		t.Errorf("write: %v", err)
 	}
 	r := p.View(format.Values).Open()

@@ -14,6 +14,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/produce"
 )
 
 // TestKeysAgainstModel compares the keys of a topic with a map of the newest values, while segments
@@ -34,7 +35,7 @@ func TestKeysAgainstModel(t *testing.T) {
 				key := fmt.Sprint(random.IntN(900))
 				if random.IntN(4) > 0 {
 					want[key] = fmt.Sprint(round, i)
-					if err := log.Append(format.ProducerRecord{Timestamp: -1, Key: []byte(key), Value: []byte(want[key])}); err != nil {
+					if err := produce.Produce(t.Context(), log, format.ProducerRecord{Timestamp: -1, Key: []byte(key), Value: []byte(want[key])}); err != nil {
 						t.Fatal(err)
 					}
 					continue

@@ -46,7 +46,7 @@ func TestDeletedSegmentsAreCollected(t *testing.T) {
 		}
 		teststore.Produce(t, p, "new")
 		for f := range format.Count {
-			if _, err := p.View(f).Size(); err != nil {
+			if _, err := p.View(f).SizeContext(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -170,7 +170,7 @@ func TestLostRecords(t *testing.T) {
 		t.Errorf("an offset that was never used: %v", err)
 	}
 	r := p.View(format.Values).Open()
-	size, err := r.Size()
+	size, err := r.SizeContext(t.Context())
 	if pos, rerr := readUntil(r, 0, 1<<20); err != nil || pos != size || !errors.Is(rerr, partition.ErrLost) {
 		t.Errorf("a view ends at %d of %d: %v, %v", pos, size, err, rerr)
 	}

@@ -88,7 +88,7 @@ func (v *openView) checkSkipped(t *testing.T, to int64) {
 // checkSize checks that the view hasn't become shorter.
 func (v *openView) checkSize(t *testing.T) {
 	t.Helper()
-	size, err := v.r.Size()
+	size, err := v.r.SizeContext(t.Context())
 	if err != nil || size < v.size {
 		t.Fatalf("a view of %d bytes has %d now, %v", v.size, size, err)
 	}
@@ -178,14 +178,12 @@ func readThroughEverything(t *testing.T, random *rand.Rand) {
 // textReader is a view.Reader or a textFile.
 type textReader interface {
 	Read(pos int64, size int) (*view.Bytes, error)
-	Size() (int64, error)
+	SizeContext(ctx context.Context) (int64, error)
 	Close()
 }
 
 // textFile is a view as a file.
 type textFile struct{ *textfile.Reader }
-
-func (f textFile) Size() (int64, error) { return f.SizeContext(context.Background()) }
 
 func (f textFile) Read(pos int64, size int) (*view.Bytes, error) {
 	return f.ReadContext(context.Background(), pos, size)
@@ -257,7 +255,7 @@ func TestReadersGoOn(t *testing.T) {
 		if _, err := p.Earliest(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := p.View(format.JSONL).Size(); err != nil {
+		if _, err := p.View(format.JSONL).SizeContext(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		o, n := p.Offsets(start), int64(-1)

@@ -130,7 +130,7 @@ var waysToFree = map[string]func(*logstore.Store, *logstore.Partition) error{
 		if err := errors.Join(s.RoomForConfig(20), s.AlterTopicConfig("t", map[string]string{"retention.bytes": "0"})); err != nil {
 			return err
 		}
-		_, err := s.ApplyRetention()
+		_, err := s.ApplyRetentionToTopics(teststore.AllTopics)
 		return err
 	},
 	"topic": func(s *logstore.Store, _ *logstore.Partition) error { return s.DeleteTopic("t") },

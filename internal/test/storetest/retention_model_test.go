@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
@@ -79,7 +80,7 @@ func checkRetention(rt *rapid.T, s *logstore.Store, p *logstore.Partition, now, 
 	for i, seg := range before {
 		newest[i], _ = seg.MaxTimestamp()
 	}
-	if _, err := s.ApplyRetention(); err != nil {
+	if _, err := s.ApplyRetentionToTopics(teststore.AllTopics); err != nil {
 		rt.Fatal(err)
 	}
 	after := p.Views.Log.Segments()

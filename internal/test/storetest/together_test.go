@@ -84,7 +84,7 @@ func somethingOnce(t *testing.T, s *logstore.Store, r *rand.Rand, id int64) erro
 	case 0:
 		_, err = p.DeleteRecords(max(p.LogStartOffset(), p.EndOffset()-r.Int64N(30)))
 	case 1:
-		_, err = s.ApplyRetention()
+		_, err = s.ApplyRetentionToTopics(teststore.AllTopics)
 	case 2:
 		_, err = p.Compact(t.Context())
 	case 3:

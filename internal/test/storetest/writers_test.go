@@ -17,6 +17,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/produce"
 )
 
 // TestConcurrentWriters checks that no lines of concurrent writers are lost, and that a reader only
@@ -38,7 +39,7 @@ func TestConcurrentWriters(t *testing.T) {
 	go func() { // a concurrent reader
 		defer close(stop)
 		for p.EndOffset() < writers*each {
-			size, err := p.View(format.Values).Size()
+			size, err := p.View(format.Values).SizeContext(t.Context())
 			if err != nil {
 				t.Error(err)
 				return
@@ -80,7 +81,7 @@ func TestCloseWithWriters(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range writers {
 			wg.Go(func() {
-				w := p.NewLineWriter()
+				w := produce.NewLineWriter(p, format.Values)
 				for {
 					if _, err := w.Write(fmt.Appendf(nil, "writer %d wrote line %d, and the log rolls\n", i, acked[i])); err != nil {
 						if !errors.Is(err, layout.ErrClosed) {

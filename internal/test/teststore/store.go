@@ -11,6 +11,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/produce"
 )
 
 // FewOffsets is the configuration of a server with a small __consumer_offsets. It makes tests with
@@ -57,6 +58,9 @@ func NewTopic(tb testing.TB, s *logstore.Store, name string, config map[string]s
 	return Partition(tb, s, name+"-0")
 }
 
+// AllTopics selects each topic.
+func AllTopics(string) bool { return true }
+
 // Compacted returns the configuration of a compacted topic with a few records in each segment. more
 // has keys, each followed by its value.
 func Compacted(more ...string) map[string]string {
@@ -91,7 +95,7 @@ func Partition(tb testing.TB, s *logstore.Store, name string) *logstore.Partitio
 func Produce(tb testing.TB, p *logstore.Partition, lines ...string) {
 	tb.Helper()
 	text := strings.Join(lines, "\n") + "\n"
-	if n, err := p.NewLineWriter().Write([]byte(text)); err != nil || n != len(text) {
+	if n, err := produce.NewLineWriter(p, format.Values).Write([]byte(text)); err != nil || n != len(text) {
 		tb.Fatalf("write: %d of %d bytes, %v", n, len(text), err)
 	}
 }

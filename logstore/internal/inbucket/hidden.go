@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// All that public packages export is promised for ever, and what they share about buckets must be free to change. So
-// their types embed the structs here under an unexported name, and only this package reaches the fields.
+// The engine's packages share some state about buckets.
+// Their types embed the structs here under an unexported name, and only this package reaches the fields.
 
 // InEnv is a part of segment.Env.
 type InEnv struct{ log *Log }
