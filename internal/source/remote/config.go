@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,8 @@ const (
 type topicConfig struct {
 	config.Topic
 	known bool
+	// isTiered is set if old segments may be only in tiered storage.
+	isTiered bool
 }
 
 // settings returns the configuration that was read last. If it is unknown, it allows nearly everything, and the cluster
@@ -62,7 +65,9 @@ func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err erro
 	if err != nil {
 		return c, err
 	}
-	settings := &topicConfig{config.NewTopic(nil, config.FromCluster(c.Own, c.Inherited), t.s.opts.Compression), true}
+	settings := &topicConfig{Topic: config.NewTopic(nil, config.FromCluster(c.Own, c.Inherited), t.s.opts.Compression), known: true}
+	const tierKey = "remote.storage.enable"
+	settings.isTiered = strings.EqualFold(strings.TrimSpace(cmp.Or(c.Own[tierKey], c.Inherited[tierKey])), "true")
 	settings.Partitioner = t.s.opts.Partitioner
 	if key := "message.timestamp.after.max.ms"; c.Own[key]+c.Inherited[key] == "" { // before Kafka 3.6
 		settings.TimestampAfterMaxMs = math.MaxInt64

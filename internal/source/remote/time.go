@@ -31,29 +31,82 @@ func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, 
 
 // offsetSince returns the offset of the first record at or after a time, or −1 if no record is that new. The record may be aborted.
 //
-// A leader searches only the first segment that is new enough. It finds nothing if the cleaner has emptied that segment, or if
-// its matches are below the log start offset. So −1 is believed only if the log's largest timestamp agrees.
+// A leader searches only the first tiered segment that is new enough, and then the first such segment on its disk. It finds nothing
+// in a segment that the cleaner has emptied, or whose matches are below the log start offset. So its answer must be checked.
 func (p *Partition) offsetSince(ctx context.Context, timestamp int64) (int64, error) {
 	if timestamp < 0 { // such numbers have other meanings
 		offset, _, err := p.listOffset(ctx, cluster.Earliest)
 		return offset, err
 	}
+	configured := make(chan *topicConfig, 1)
+	go func() { configured <- p.topic.freshSettings(ctx) }() // in the same round trip
 	offset, _, err := p.listOffset(ctx, timestamp)
+	if err != nil {
+		return 0, err
+	}
+	if settings := <-configured; settings.isTiered || !settings.known {
+		offset, err = p.searchSkippedTier(ctx, timestamp, offset)
+	}
 	if err != nil || offset >= 0 {
 		return offset, err
 	}
+	return p.searchOverlooked(ctx, timestamp)
+}
+
+// searchSkippedTier returns the first tiered record at or after a time if the leader has passed over it, and else the leader's
+// answer. Tiered storage is slow, so it is searched only if its last batch is new enough.
+func (p *Partition) searchSkippedTier(ctx context.Context, timestamp, answer int64) (int64, error) {
+	localStart, _, err := p.listOffset(ctx, cluster.EarliestLocal)
+	if errors.Is(err, source.ErrUnsupported) {
+		return answer, nil
+	}
+	isTieredAnswer := answer >= 0 && answer < localStart
+	if err != nil || isTieredAnswer || localStart <= p.state().start {
+		return answer, err
+	}
+	start, _, err := p.Bounds(ctx) // the known start may be old
+	if err != nil {
+		return 0, err
+	}
+	newest, err := p.lastBatchTimestamp(ctx, start, localStart)
+	if err != nil || newest < timestamp {
+		return answer, err
+	}
+	return p.firstOr(ctx, start, localStart, timestamp, answer)
+}
+
+// searchOverlooked is like offsetSince, after the leader has found nothing.
+func (p *Partition) searchOverlooked(ctx context.Context, timestamp int64) (int64, error) {
 	largest, err := p.largestTimestamp(ctx)
-	if err != nil || largest < timestamp {
+	if err != nil || largest != untold && largest < timestamp {
 		return -1, err
 	}
-	// The record may have come just now, or be in an open transaction. Then the leader finds it this time.
-	offset, _, err = p.listUncommitted(ctx, timestamp)
-	if err != nil || offset >= 0 {
-		return offset, err
+	// If the leader finds a record for an earlier time, it has overlooked none before that one. For the time of the last
+	// batch, that usually leaves one batch to read.
+	earlier := timestamp
+	if log := p.state(); largest == untold {
+		last, err := p.lastBatchTimestamp(ctx, log.start, log.end)
+		if err != nil || last == noRecords {
+			return -1, err
+		}
+		earlier = max(min(last, timestamp), 0)
 	}
-	offset, err = p.first(ctx, p.state().start, logstore.Everything().To, timestamp)
+	from, _, err := p.listUncommitted(ctx, earlier)
+	if err != nil || from >= 0 && earlier == timestamp { // the record has come just now, or is in an open transaction
+		return from, err
+	}
+	end, err := p.readableEnd(ctx, endAge)
+	if err != nil {
+		return 0, err
+	}
+	return p.firstOr(ctx, max(from, p.state().start), end, timestamp, -1)
+}
+
+// firstOr is like first, but returns another offset in place of ErrNoRecord.
+func (p *Partition) firstOr(ctx context.Context, from, to, since, otherwise int64) (int64, error) {
+	offset, err := p.first(ctx, from, to, since)
 	if errors.Is(err, logstore.ErrNoRecord) {
-		return -1, nil
+		return otherwise, nil
 	}
 	return offset, err
 }
@@ -70,39 +123,33 @@ func (p *Partition) listUncommitted(ctx context.Context, at int64) (offset, time
 
 // These stand for the largest timestamp of a log.
 const (
-	// untold is the answer of a leader before Kafka 3.0, of one whose newest record isn't replicated yet, and for an empty log.
+	// untold is the answer of a leader before Kafka 3.0, and for an empty log. It is also the answer if the batch with the largest
+	// timestamp isn't replicated yet, or the cleaner has emptied it.
 	untold = -1
 	// noRecords is that of a log without records.
 	noRecords = math.MinInt64
 )
 
-// largestTimestamp returns a timestamp that no record of the log exceeds. If the leader doesn't tell it, that of the newest batch
-// stands in for it.
-func (p *Partition) largestTimestamp(ctx context.Context) (largest int64, err error) {
-	largest, isSurveyed := p.surveyedTimestamp(ctx)
-	if !isSurveyed {
-		_, largest, err = p.listUncommitted(ctx, cluster.MaxTimestamp)
+// largestTimestamp returns a timestamp that no record on the leader's disk exceeds, or untold. In that case, the known ends of the
+// log are current.
+func (p *Partition) largestTimestamp(ctx context.Context) (int64, error) {
+	if largest, isSurveyed := p.surveyedTimestamp(ctx); isSurveyed {
+		return largest, nil
 	}
-	if errors.Is(err, source.ErrUnsupported) {
-		largest, err = untold, nil
+	_, largest, err := p.listUncommitted(ctx, cluster.MaxTimestamp)
+	if errors.Is(err, source.ErrUnsupported) || err == nil && largest == untold {
+		_, _, err = p.Bounds(ctx)
+		return untold, err
 	}
-	if err != nil || largest != untold {
-		return largest, err
-	}
-	if !isSurveyed {
-		if _, _, err := p.Bounds(ctx); err != nil {
-			return 0, err
-		}
-	}
-	return p.newestBatchTimestamp(ctx)
+	return largest, err
 }
 
-// newestBatchTimestamp goes back from the known end in growing steps, because offsets may have no record.
-func (p *Partition) newestBatchTimestamp(ctx context.Context) (timestamp int64, err error) {
-	log := p.state()
+// lastBatchTimestamp returns the largest timestamp of the last batches between two offsets, or noRecords. It goes back in growing
+// steps, because offsets may have no record.
+func (p *Partition) lastBatchTimestamp(ctx context.Context, start, end int64) (timestamp int64, err error) {
 	timestamp = noRecords
-	for end, span := log.end, int64(1); end > log.start && timestamp == noRecords && err == nil; span *= 2 {
-		from := max(end-span, log.start)
+	for span := int64(1); end > start && timestamp == noRecords && err == nil; span *= 2 {
+		from := max(end-span, start)
 		err = p.scan(ctx, from, end, func(h *batch.Header, _ *batch.Record) bool {
 			timestamp = max(timestamp, h.MaxTimestamp)
 			return true

@@ -23,7 +23,9 @@ type searchedCluster struct {
 	wideCluster
 	// emptiedAt is the time of a first segment that the cleaner has emptied. A search for an earlier time finds nothing.
 	emptiedAt int64
-	// isOld makes it a release before 3.0. largestErr is its error for the largest timestamp.
+	// skipsTier makes it search only its disk, as after a deleted record in the first tiered segment has matched.
+	skipsTier bool
+	// isOld makes it name no largest timestamp, like a release before 3.0. largestErr is its error for the largest timestamp.
 	isOld      bool
 	largestErr error
 	// afterSearch is called after each search that has found nothing.
@@ -42,6 +44,10 @@ func (c *searchedCluster) ListOffset(ctx context.Context, r cluster.Replica, at 
 	c.requests.Add(1)
 	offset, timestamp, err = c.fakeCluster.ListOffset(ctx, r, at)
 	isSearch := at >= 0
+	if c.skipsTier && (isSearch || at == cluster.MaxTimestamp) {
+		disk := &fakeCluster{start: c.localStart, log: c.log[c.localStart/10:]}
+		offset, timestamp, err = disk.ListOffset(ctx, r, at)
+	}
 	switch {
 	case at == cluster.MaxTimestamp && (c.isOld || c.largestErr != nil):
 		return -1, -1, c.largestErr
@@ -91,21 +97,65 @@ func TestOverlookedRecords(t *testing.T) {
 		"before Kafka 3":        func(c *searchedCluster) { c.isOld = true },
 		"no largest timestamp":  func(c *searchedCluster) { c.largestErr = cluster.ErrUnsupported },
 		"an old record at last": func(c *searchedCluster) { c.add(batch.BuilderOptions{}, 5, "late") },
+		"an old record at last, and no largest timestamp": func(c *searchedCluster) {
+			c.isOld = true
+			c.add(batch.BuilderOptions{}, 5, "late")
+		},
 		"new records all the time": func(c *searchedCluster) {
 			c.afterSearch = func() { c.add(batch.BuilderOptions{}, 1000+c.end(), "new") }
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
-				c := newSearchedCluster(3)
-				c.emptiedAt = 2000
-				prepare(c)
-				for _, p := range c.open(t, logstore.ReadUncommitted) {
-					checkSearch(t, p, 0, 0)
-					checkSearch(t, p, 495, 500)
-					checkSearch(t, p, 990, 990)
-					checkSearch(t, p, 5000, -1)
+				for _, isolation := range []logstore.Isolation{logstore.ReadUncommitted, logstore.ReadCommitted} {
+					c := newSearchedCluster(3)
+					c.emptiedAt = 2000
+					prepare(c)
+					for _, p := range c.open(t, isolation) {
+						checkSearch(t, p, 0, 0)
+						checkSearch(t, p, 495, 500)
+						checkSearch(t, p, 990, 990)
+						checkSearch(t, p, 5000, -1)
+					}
 				}
+			})
+		})
+	}
+}
+
+// TestSkippedTier: a search finds the tiered records that the leader passes over, whatever its disk has. If the last tiered batch
+// is too old, it fetches only that one.
+func TestSkippedTier(t *testing.T) {
+	for name, shape := range map[string]struct {
+		// local has the timestamps of the records on the disk, and wantLocal is the result for a time after the tier.
+		local     []int64
+		wantLocal int64
+		isDenied  bool
+	}{
+		"a new record on the disk":  {local: []int64{2000}, wantLocal: 1000},
+		"an old record on the disk": {local: []int64{5}, wantLocal: -1},
+		"unknown settings":          {local: []int64{2000}, wantLocal: 1000, isDenied: true},
+		"an empty disk":             {wantLocal: -1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.Synctest(t, func(t *testing.T) {
+				c := newSearchedCluster(1)
+				c.start, c.localStart = 1, c.end()
+				c.skipsTier = true
+				c.config["remote.storage.enable"] = "true"
+				if shape.isDenied {
+					c.config = nil
+				}
+				for _, timestamp := range shape.local {
+					c.add(batch.BuilderOptions{}, timestamp, "local")
+				}
+				p := c.open(t, logstore.ReadUncommitted)[0]
+				checkSearch(t, p, 1500, shape.wantLocal)
+				if fetches := p.s.fetches.Load(); fetches > 1 && len(shape.local) > 0 {
+					t.Errorf("%d fetches for a time after the tier", fetches)
+				}
+				checkSearch(t, p, 495, 500)
+				checkSearch(t, p, 0, 1)
 			})
 		})
 	}
@@ -145,7 +195,7 @@ func TestSearchDownloadsNoLog(t *testing.T) {
 	}{
 		"no new record":  {func(*searchedCluster) {}, -1, 0},
 		"an empty log":   {func(c *searchedCluster) { c.start = c.end() }, -1, 0},
-		"before Kafka 3": {func(c *searchedCluster) { c.isOld = true }, -1, 1},
+		"before Kafka 3": {func(c *searchedCluster) { c.isOld = true }, -1, 2},
 		"a record just now": {func(c *searchedCluster) {
 			c.afterSearch = func() { c.add(batch.BuilderOptions{}, 2000, "new") }
 		}, 1000, 0},
@@ -191,17 +241,17 @@ func TestSearchFailsWithoutLargestTimestamp(t *testing.T) {
 }
 
 // TestSearchOfWideTopic: confirming that no partition has a new record takes a few requests in all. Before Kafka 3.0, it also
-// takes a fetch for each.
+// takes another search and two fetches for each.
 func TestSearchOfWideTopic(t *testing.T) {
 	const partitions, few = 64, 12
 	for name, shape := range map[string]struct {
-		atOnce  int
-		isOld   bool
-		fetches int64
+		atOnce            int
+		isOld             bool
+		searches, fetches int64
 	}{
-		"one by one":     {atOnce: 1},
-		"together":       {atOnce: 16},
-		"before Kafka 3": {atOnce: 16, isOld: true, fetches: partitions},
+		"one by one":     {atOnce: 1, searches: partitions},
+		"together":       {atOnce: 16, searches: partitions},
+		"before Kafka 3": {atOnce: 16, isOld: true, searches: 2 * partitions, fetches: 2 * partitions},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
@@ -217,7 +267,7 @@ func TestSearchOfWideTopic(t *testing.T) {
 					})
 				}
 				_ = g.Wait() // checkSearch has reported the errors
-				if requests, fetches := c.requests.Load(), parts[0].s.fetches.Load(); requests > partitions+few || fetches != shape.fetches {
+				if requests, fetches := c.requests.Load(), parts[0].s.fetches.Load(); requests > shape.searches+few || fetches != shape.fetches {
 					t.Errorf("%d requests and %d fetches for %d partitions", requests, fetches, partitions)
 				}
 			})
