@@ -30,12 +30,9 @@ type indexKey struct {
 type index struct {
 	p      *Partition
 	format format.Formatter
-	// only selects the records. If a time ends the selection, To is the offset where it does.
-	only logstore.Selection
+	only   logstore.Selection
 	// first is the offset where the text begins.
 	first int64
-	// searched is how many bytes of the log were read to find only.To.
-	searched int64
 	// These tell when the index was begun.
 	begun   time.Time
 	history *partition.Truncation

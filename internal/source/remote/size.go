@@ -81,7 +81,7 @@ func (t *Text) Unmeasured(ctx context.Context, _ int64) (int64, error) {
 func (x *index) budget(ctx context.Context, end int64) (int64, error) {
 	const fewOffsets, manyOffsets = 16, 50_000
 	known, _ := x.measured()
-	budget, span := exactBytes+x.searched, end-known.offset
+	budget, span := int64(exactBytes), end-known.offset
 	if span <= fewOffsets {
 		return budget, nil
 	}

@@ -2,23 +2,14 @@ package remote
 
 import (
 	"context"
-	"math"
 	"sync/atomic"
 	"time"
 
-	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
-)
-
-// Records can have any timestamps, and a cluster can't tell whether an early one follows. So a range of times ends
-// where quietBytes of the log have only later records. If mostSearched bytes have no such place, it has no end.
-const (
-	quietBytes   = 4 << 20
-	mostSearched = 32 << 20
 )
 
 // stepBytes is how much of the log is read for a look at the end of a text. It is the usual size of a batch.
@@ -84,10 +75,8 @@ func (p *Partition) text(f logstore.Format, only logstore.Selection) *Text {
 // current returns the index of earlier readers, or nil if a new one might be different.
 func (t *Text) current(ctx context.Context) *index {
 	x, ok := t.p.s.indexes.Get(t.key)
-	switch log := t.p.state(); {
-	case !ok, x.history != log.truncation, x.first < log.start, x.hasDamage(), !t.p.isCurrent(ctx, x.begun):
-		return nil
-	case x.only.Before != math.MaxInt64 && x.only.To > x.logEnd && log.end > x.logEnd: // the new records may show its end
+	log := t.p.state()
+	if !ok || x.history != log.truncation || x.first < log.start || x.hasDamage() || !t.p.isCurrent(ctx, x.begun) {
 		return nil
 	}
 	return x
@@ -110,7 +99,7 @@ func (t *Text) prepare(ctx context.Context, start, end int64) (x *index, err err
 	return t.index.Load(), nil
 }
 
-// resolve returns a new index. It finds the offsets for the times of the selection.
+// resolve returns a new index. A time tells only where the text begins, because any later record may be an old one.
 func (t *Text) resolve(ctx context.Context, start, end int64) (*index, error) {
 	only := t.key.only
 	first := max(only.From, start)
@@ -124,45 +113,7 @@ func (t *Text) resolve(ctx context.Context, start, end int64) (*index, error) {
 		}
 		first = max(first, offset)
 	}
-	x := t.p.newIndex(t.key.format, only, first)
-	if only.Before == math.MaxInt64 {
-		return x, nil
-	}
-	later, err := t.p.offsetSince(ctx, only.Before)
-	if err != nil || later < 0 {
-		return x, err
-	}
-	return x, x.findEnd(ctx, max(first, later), end)
-}
-
-// findEnd sets only.To to the offset after which the selection has no more records. It searches from the first record
-// that is too late. If the log ends first, the text can still grow.
-func (x *index) findEnd(ctx context.Context, from, end int64) error {
-	to := from
-	for quiet := int64(0); quiet < quietBytes; {
-		if from >= end || x.searched >= mostSearched {
-			return nil
-		}
-		c, err := x.p.read(ctx, from, scanBytes)
-		if err != nil || c.next == from {
-			return err
-		}
-		quiet += c.size
-		_, err = x.p.visit(ctx, c, from, end, func(_ *batch.Header, r *batch.Record) bool {
-			if x.only.Includes(r) {
-				to, quiet = r.Offset+1, 0
-			}
-			return true
-		})
-		if batch.IsCorruption(err) { // it may have selected records, so readers must come across it
-			to, quiet = c.next, 0
-		} else if err != nil {
-			return err
-		}
-		from, x.searched = c.next, x.searched+c.size
-	}
-	x.only.To = min(x.only.To, to)
-	return nil
+	return t.p.newIndex(t.key.format, only, first), nil
 }
 
 // Open implements textfile.Text.

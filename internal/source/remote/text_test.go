@@ -166,21 +166,24 @@ func TestLargeRecords(t *testing.T) {
 	checkText(t, "within the record", f.read(mostStepText+100_000, 50), want[mostStepText+100_000:][:50])
 }
 
-// TestTimeRange checks that a range has the records that are out of order, and doesn't read the rest of the log.
+// TestTimeRange checks that a range has all records that are out of order, and that opening it doesn't read the rest of the log.
 func TestTimeRange(t *testing.T) {
 	c := newFakeCluster()
-	text := c.fill(20, 100)
-	late := c.add(batch.BuilderOptions{}, 550, "late")
+	want := c.fill(20, 100)[500*lineSize : 700*lineSize]
+	c.fill(100, 1000)
+	want += c.add(batch.BuilderOptions{}, 550, "late")
 	p := c.open(t, source.Options{CacheBytes: 1 << 30})
 	only := logstore.Everything()
 	only.Since, only.Before = 500, 700
-	openText(t, p, only).rest(0) // while the log is too short to show where the range ends
-	c.fill(200, 1000)
-	f, want := openText(t, p, only), text[500*lineSize:700*lineSize]+late
-	checkText(t, "range", f.rest(0), want)
-	if size, fetched := f.size(), p.s.status().FetchedBytes; size != int64(len(want)) || fetched > 2*quietBytes {
-		t.Errorf("the size is %d, and %d bytes were fetched", size, fetched)
+	f := openText(t, p, only)
+	checkText(t, "first line", f.read(0, lineSize), want[:lineSize])
+	if fetched := p.s.status().FetchedBytes; fetched > 2<<20 {
+		t.Errorf("%d bytes were fetched for the first line", fetched)
 	}
+	checkText(t, "range", f.rest(0), want)
+	c.fill(100, 1000)
+	want += c.add(batch.BuilderOptions{}, 650, "later")
+	checkText(t, "grown range", openText(t, p, only).rest(0), want)
 }
 
 // TestHistoryChanges checks that nothing is read from the cache that the cluster no longer has.
