@@ -148,7 +148,7 @@ func (c *Client) fetched(ctx context.Context, resp *kmsg.FetchResponse, r *Repli
 	p := findFetched(resp, r)
 	switch {
 	case resp.ErrorCode != 0:
-		return Fetched{}, kerr.ErrorForCode(resp.ErrorCode)
+		return Fetched{}, readError(r.Broker, kerr.ErrorForCode(resp.ErrorCode))
 	case p == nil && resp.ThrottleMillis > 0:
 		return Fetched{}, c.throttled(r.Broker, wire.FetchQuota)
 	case p == nil:
@@ -199,7 +199,16 @@ func (c *Client) fetchError(b Broker, topic string, p *kmsg.FetchResponseTopicPa
 	if p.ErrorCode == 0 && p.PreferredReadReplica >= 0 {
 		return fmt.Errorf("replica.selector.class of %s refers to another replica, but klogfs reads only from leaders", b)
 	}
-	return c.topicError(p.ErrorCode, "Read", topic)
+	return readError(b, c.topicError(p.ErrorCode, "Read", topic))
+}
+
+// readError makes UNKNOWN_SERVER_ERROR temporary, as Java's consumer does. A broker gives that answer to a fetch or a search by
+// time while its queue for tiered storage is full.
+func readError(b Broker, err error) error {
+	if !errors.Is(err, kerr.UnknownServerError) {
+		return err
+	}
+	return Again(fmt.Errorf("%s answers UNKNOWN_SERVER_ERROR, as it does if tiered storage fails or is overloaded: see the broker's log", b))
 }
 
 // fetchRules implements queueRules for fetches.

@@ -65,7 +65,11 @@ func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, t
 		return -1, -1, nil
 	}
 	p := &resp.Topics[0].Partitions[0]
-	return p.Offset, p.Timestamp, c.topicError(p.ErrorCode, "Read", r.Topic)
+	err = c.topicError(p.ErrorCode, "Read", r.Topic)
+	if at >= 0 {
+		err = readError(r.Broker, err)
+	}
+	return p.Offset, p.Timestamp, err
 }
 
 // isTooOldFor reports whether a broker has taken EarliestLocal or MaxTimestamp for an ordinary time.

@@ -264,7 +264,7 @@ func (s *session) exchange(ctx context.Context, req *kmsg.FetchRequest) ([]Answe
 		if req.SessionEpoch > 0 {
 			return nil, errSessionDropped
 		}
-		return nil, fmt.Errorf("fetch from %s: %w", s.broker, err)
+		return nil, fmt.Errorf("fetch from %s: %w", s.broker, readError(s.broker, err))
 	}
 	s.id = resp.SessionID
 	if s.id != 0 {

@@ -37,7 +37,7 @@ func Logs(ctx context.Context, s source.Source, topics []string) ([]source.State
 
 // Each calls a function for each index below n, for as many at a time as suit the source.
 func Each(s source.Source, n int, look func(i int)) {
-	const mostAtOnce = 256 // each may wait for a batch of 1 MB, and has a time limit
+	const mostAtOnce = 64 // by default, a broker's queue for tiered storage has 100 places for all its clients
 	var g errgroup.Group
 	g.SetLimit(s.Info().Readers)
 	if len(s.Info().LogDirs) == 0 { // a cluster, or its mount
