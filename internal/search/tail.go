@@ -20,15 +20,15 @@ func (s *Search) printTail(ctx context.Context, spans []span) error {
 	if err != nil {
 		return err
 	}
-	warning := s.checkTail(ctx, readers)
+	missed := s.checkTail(ctx, readers)
 	for _, b := range readers {
 		b.narrow()
 	}
 	if err := s.print(ctx, withoutEmpty(slices.Clone(tails))); err != nil {
 		return err
 	}
-	if warning != nil {
-		s.notify(warning)
+	if missed != nil {
+		return missed
 	}
 	for i, r := range spans {
 		if r.at.next >= tails[i].End { // no record after that is selected

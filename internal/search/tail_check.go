@@ -10,7 +10,7 @@ import (
 	"klogfs/internal/base/timestamp"
 )
 
-// slightDisorder is how far timestamps may be out of order without a warning, unless Options.Grace says that. The clocks
+// slightDisorder is how far timestamps may be out of order without an error, unless Options.Grace says that. The clocks
 // and the batches of several producers cause some disorder in most partitions.
 const slightDisorder = 500 * time.Millisecond
 
@@ -27,9 +27,9 @@ type tailCheck struct {
 	isUnsure bool
 }
 
-// checkTail returns a warning if timestamps that are out of order have hidden a newer record. Only the logs' indexes can
+// checkTail returns an error if timestamps that are out of order have hidden a newer record. Only the logs' indexes can
 // tell that: all records that the readers have seen may be in order.
-func (s *Search) checkTail(ctx context.Context, readers []*backReader) (warning error) {
+func (s *Search) checkTail(ctx context.Context, readers []*backReader) error {
 	taken := takenTimesOf(readers)
 	if s.opts.Printer == nil || taken.earliest == nil {
 		return nil
@@ -47,10 +47,10 @@ func (s *Search) checkTail(ctx context.Context, readers []*backReader) (warning 
 		}
 	}
 	err := s.inParallel(ctx, len(checks), func(ctx context.Context, i int) error { return checks[i].run(ctx, s) })
-	if err != nil && ctx.Err() == nil {
+	if err != nil {
 		return fmt.Errorf("--tail can't check whether timestamps out of order hide a newer record: %w", err)
 	}
-	return tailWarning(checks)
+	return tailError(checks)
 }
 
 // takenTimes describes the timestamps of the records that were taken.
@@ -115,8 +115,8 @@ func (c *tailCheck) run(ctx context.Context, s *Search) error {
 	return err
 }
 
-// tailWarning names the newest of the records that were found. It returns nil if there is nothing to say.
-func tailWarning(checks []tailCheck) error {
+// tailError names the newest of the records that were found. It returns nil if none can be missing.
+func tailError(checks []tailCheck) error {
 	var newest, unsure *tailCheck
 	for i := range checks {
 		c := &checks[i]
@@ -130,11 +130,11 @@ func tailWarning(checks []tailCheck) error {
 	switch {
 	case newest != nil:
 		return fmt.Errorf("--tail has left out a newer record, because the timestamps of %s are out of order: "+
-			"to see offset %d, use --since %s in place of --tail",
+			"to see offset %d, use --since %s in place of --tail; to ignore it, allow that much disorder with --grace",
 			newest.TopicPartition, newest.found.offset, timestamp.Format(newest.found.timestamp))
 	case unsure != nil:
 		return fmt.Errorf("--tail may have left out a newer record, because the timestamps of %s are out of order: "+
-			"to search for it, use --since %s in place of --tail",
+			"to search for it, use --since %s in place of --tail; to ignore it, allow that much disorder with --grace",
 			unsure.TopicPartition, timestamp.Format(unsure.since))
 	}
 	return nil

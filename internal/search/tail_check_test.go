@@ -26,8 +26,17 @@ func timedSource(t *testing.T, partitions ...[]int64) *fakeSource {
 	return src
 }
 
-// --tail warns if it has left out a selected record that is clearly newer than all that it prints, or than one of another partition.
-func TestTailWarnsOfNewerRecord(t *testing.T) {
+// checkFailure is like check, for an error that has some words. It wants no error for "".
+func (r result) checkFailure(t *testing.T, text, words string) {
+	t.Helper()
+	if (r.err != nil) != (words != "") || !strings.Contains(fmt.Sprint(r.err), words) {
+		t.Errorf("got the error %v, want %q", r.err, words)
+	}
+	r.check(t, text, r.err)
+}
+
+// --tail fails if it has left out a selected record that is clearly newer than all that it prints, or than one of another partition.
+func TestTailFailsForNewerRecord(t *testing.T) {
 	many := func(second int64) []int64 { return slices.Repeat([]int64{second}, 200) }
 	replayed := append([]int64{10, 900}, many(10)...)
 	const hidden = "t-0 are out of order: to see offset 1, use --since 1970-01-01T00:15:00Z"
@@ -36,23 +45,23 @@ func TestTailWarnsOfNewerRecord(t *testing.T) {
 		partitions [][]int64
 		change     func(*search.Options)
 		want       string
-		warnings   []string
+		failure    string
 	}{
-		{"one partition", [][]int64{replayed}, nil, "10 10", []string{hidden}},
-		{"right before the last", [][]int64{{10, 900, 10, 10}}, nil, "10 10", []string{hidden}},
-		{"nothing printed of it", [][]int64{replayed, many(500)}, nil, "500 500", []string{hidden}},
-		{"second newest", [][]int64{replayed, {500, 1000}}, nil, "500 1000", []string{hidden}},
-		{"selected", [][]int64{replayed}, func(o *search.Options) { o.Filter.Value = compile(t, "0") }, "10 10", []string{hidden}},
-		{"after since", [][]int64{replayed}, func(o *search.Options) { o.Since = 5000 }, "10 10", []string{hidden}},
-		{"beyond the grace", [][]int64{{12, 10, 10}}, func(o *search.Options) { o.Grace = new(time.Second) }, "10 10", []string{"offset 0"}},
-		{"within the grace", [][]int64{replayed}, func(o *search.Options) { o.Grace = new(time.Hour) }, "10 10", nil},
-		{"not selected", [][]int64{replayed}, func(o *search.Options) { o.Filter.Value = compile(t, "1") }, "10 10", nil},
-		{"after until", [][]int64{replayed}, func(o *search.Options) { o.Until = 900_000 }, "10 10", nil},
-		{"before the offset", [][]int64{replayed}, func(o *search.Options) { o.Offsets.From = new(int64(2)) }, "10 10", nil},
-		{"one second", [][]int64{{12, 10, 11}, {9, 8}}, nil, "10 11", []string{"offset 0"}},
-		{"same time", [][]int64{{11, 10, 11}, {9, 8}}, nil, "10 11", nil},
-		{"late record", [][]int64{{500, 600, 10, 700}}, nil, "10 700", nil},
-		{"old disorder", [][]int64{replayed, {1000, 1001}}, nil, "1000 1001", nil},
+		{"one partition", [][]int64{replayed}, nil, "10 10", hidden},
+		{"right before the last", [][]int64{{10, 900, 10, 10}}, nil, "10 10", hidden},
+		{"nothing printed of it", [][]int64{replayed, many(500)}, nil, "500 500", hidden},
+		{"second newest", [][]int64{replayed, {500, 1000}}, nil, "500 1000", hidden},
+		{"selected", [][]int64{replayed}, func(o *search.Options) { o.Filter.Value = compile(t, "0") }, "10 10", hidden},
+		{"after since", [][]int64{replayed}, func(o *search.Options) { o.Since = 5000 }, "10 10", hidden},
+		{"beyond the grace", [][]int64{{12, 10, 10}}, func(o *search.Options) { o.Grace = new(time.Second) }, "10 10", "offset 0"},
+		{"within the grace", [][]int64{replayed}, func(o *search.Options) { o.Grace = new(time.Hour) }, "10 10", ""},
+		{"not selected", [][]int64{replayed}, func(o *search.Options) { o.Filter.Value = compile(t, "1") }, "10 10", ""},
+		{"after until", [][]int64{replayed}, func(o *search.Options) { o.Until = 900_000 }, "10 10", ""},
+		{"before the offset", [][]int64{replayed}, func(o *search.Options) { o.Offsets.From = new(int64(2)) }, "10 10", ""},
+		{"one second", [][]int64{{12, 10, 11}, {9, 8}}, nil, "10 11", "offset 0"},
+		{"same time", [][]int64{{11, 10, 11}, {9, 8}}, nil, "10 11", ""},
+		{"late record", [][]int64{{500, 600, 10, 700}}, nil, "10 700", ""},
+		{"old disorder", [][]int64{replayed, {1000, 1001}}, nil, "1000 1001", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			opts := allValues()
@@ -60,7 +69,7 @@ func TestTailWarnsOfNewerRecord(t *testing.T) {
 			if c.change != nil {
 				c.change(&opts)
 			}
-			run(t, timedSource(t, c.partitions...), opts).check(t, strings.ReplaceAll(c.want, " ", "\n")+"\n", nil, c.warnings...)
+			run(t, timedSource(t, c.partitions...), opts).checkFailure(t, strings.ReplaceAll(c.want, " ", "\n")+"\n", c.failure)
 		})
 	}
 }
@@ -76,7 +85,7 @@ func TestTailCheckReadsLittle(t *testing.T) {
 	src.logs[0].add(t, 10_000, "last")
 	opts.Tail = new(int64(1))
 	opts.Filter.Value = compile(t, "last")
-	run(t, src, opts).check(t, "last\n", nil, "may have left out a newer record")
+	run(t, src, opts).checkFailure(t, "last\n", "may have left out a newer record")
 	if got := src.bytes.Load(); got > 6<<20 {
 		t.Errorf("read %d bytes", got)
 	}
