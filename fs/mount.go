@@ -46,6 +46,9 @@ type Options struct {
 	// WriteBehind lets a write(2) of lines return before they are stored. Then close(2) and fsync(2) wait for them, and
 	// return their errors. It is for a cluster, where each write would take a round trip.
 	WriteBehind bool
+	// Grace, if not nil, is how much the timestamps of a partition may be out of order. Then a range of times ends at the partition's
+	// first record that is so long after the range. Otherwise it is searched up to the end of the log.
+	Grace *time.Duration
 	// ListLimit is how many of the newest offsets the directory offset lists, 0 for all.
 	ListLimit int
 	// UID and GID own all files.

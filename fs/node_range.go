@@ -10,6 +10,9 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/base/fingerprint"
+	"klogfs/internal/source"
+	"klogfs/internal/source/cutoff"
 	"klogfs/logstore"
 )
 
@@ -70,7 +73,40 @@ func (n *timesNode) lookupRange(ctx context.Context, name string, out *fuse.Entr
 	if errno != 0 {
 		return nil, errno
 	}
-	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/time/"+name, f, only), out)
+	return n.enterTimeRange(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/time/"+name, f, only), out)
+}
+
+// enterTimeRange is like enterView. Each grace makes another text of a range, so it gives the range other inode numbers.
+func (n *timesNode) enterTimeRange(ctx context.Context, file viewFile, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	if v := file.view(); v.hasGrace() {
+		v.number.hash = fingerprint.Of(int64(v.number.hash), n.m.opts.Grace.Milliseconds())
+	}
+	return n.enterView(ctx, file, out)
+}
+
+// hasGrace reports whether Options.Grace can end the view early. That needs the readers of WholeTopics.
+func (n *viewNode) hasGrace() bool {
+	return cutoff.HasGrace(n.only, n.m.opts.Grace) && n.m.can.WholeTopics != nil
+}
+
+// selectText returns the text that the view of a partition has now. It waits only if the view has a grace.
+func (n *viewNode) selectText(ctx context.Context) (source.Text, error) {
+	if !n.hasGrace() {
+		return n.p.Select(n.format, n.only), nil
+	}
+	if err := n.p.AwaitTransactions(ctx); err != nil {
+		return nil, err
+	}
+	_, end, err := n.p.Bounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	log := source.State{Reader: n.m.can.WholeTopics.NewReader(n.p, true), End: end}
+	only, err := cutoff.Narrow(ctx, log, n.only, *n.m.opts.Grace)
+	if err != nil {
+		return nil, err
+	}
+	return n.p.Select(n.format, only), nil
 }
 
 // parseRange parses a range of times. Both ends are relative to the same current time.

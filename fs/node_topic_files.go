@@ -28,7 +28,9 @@ func (m *Mount) newTopicTexts() *topictext.Texts {
 	if m.opts.ExactSizes {
 		mostJump = math.MaxInt64
 	}
-	return topictext.New(topictext.Options{Source: m.can.WholeTopics, Info: m.info, MostJump: mostJump, AwaitWriters: m.awaitReleases, Log: m.log})
+	return topictext.New(topictext.Options{
+		Source: m.can.WholeTopics, Info: m.info, MostJump: mostJump, Grace: m.opts.Grace, AwaitWriters: m.awaitReleases, Log: m.log,
+	})
 }
 
 // wholeTopic is a topic as the subject of a view or a follow file. Its first partition identifies it.
@@ -98,5 +100,5 @@ func (n *topicTimesNode) Lookup(ctx context.Context, name string, out *fuse.Entr
 	if errno != 0 {
 		return nil, errno
 	}
-	return n.enterView(ctx, newTopicView(wholeTopic{n.p, n.m}, kindRange, "time/"+name, f, only), out)
+	return n.enterTimeRange(ctx, newTopicView(wholeTopic{n.p, n.m}, kindRange, "time/"+name, f, only), out)
 }

@@ -30,7 +30,14 @@ func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
 	if text := n.lookedUp.Swap(nil); text != nil && time.Since(text.at) < sameCall {
 		return n.opened(request, text.Open()), nil
 	}
-	text := n.p.Select(n.format, n.only)
+	var text source.Text
+	err := n.m.untilEnded(request, func(ctx context.Context) (err error) {
+		text, err = n.selectText(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
 	if !n.m.sizesTakeRoundTrips() {
 		return n.opened(request, text.Open()), nil
 	}

@@ -50,7 +50,10 @@ func (n *viewNode) announce(request context.Context) (announced, error) {
 				return size, err
 			}
 		}
-		text := n.p.Select(n.format, n.only)
+		text, err := n.selectText(ctx)
+		if err != nil {
+			return announced{}, err
+		}
 		size = announced{text: text}
 		size.bytes, size.exact, err = text.Announce(ctx)
 		return size, err

@@ -12,7 +12,6 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/search"
 	"klogfs/internal/search/match"
@@ -66,15 +65,11 @@ func catOptions(c *cli.Context) (opts search.Options, err error) {
 
 func parseCatTimes(c *cli.Context, opts *search.Options) (err error) {
 	opts.Since, opts.Until, err = sinceAndUntil(c, time.Now())
-	if err != nil || !c.IsSet("grace") {
+	if err != nil {
 		return err
 	}
-	grace, err := timestamp.ParseDuration(c.String("grace"))
-	if err != nil {
-		return usage("--grace %q is %v", c.String("grace"), err)
-	}
-	opts.Grace = &grace
-	return nil
+	opts.Grace, err = parseGrace(c)
+	return err
 }
 
 func parseFilter(c *cli.Context) (f search.Filter, err error) {

@@ -211,6 +211,10 @@ func mountOptions(c *cli.Context, kernelOptions []string, log *slog.Logger) (fs.
 	if err != nil {
 		return fs.Options{}, err
 	}
+	grace, err := parseGrace(c)
+	if err != nil {
+		return fs.Options{}, err
+	}
 	allowOther := c.Bool("allow-other")
 	if allowOther {
 		if err := fs.CheckAllowOther(); err != nil {
@@ -220,7 +224,7 @@ func mountOptions(c *cli.Context, kernelOptions []string, log *slog.Logger) (fs.
 	return fs.Options{
 		AllowOther: allowOther, AllowDelete: c.Bool("allow-delete"), ListLimit: c.Int("list-limit"),
 		UID: uid, GID: gid, Umask: uint32(umask), ExactSizes: c.Bool("exact-sizes"), EstimateFor: estimateFor,
-		WriteBehind: c.Bool("write-behind"), Extra: kernelOptions, Debug: c.Bool("debug-fuse"), Log: log,
+		WriteBehind: c.Bool("write-behind"), Grace: grace, Extra: kernelOptions, Debug: c.Bool("debug-fuse"), Log: log,
 	}, nil
 }
 

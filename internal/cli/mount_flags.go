@@ -4,8 +4,11 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/timestamp"
 )
 
 func mountFlags() []cli.Flag {
@@ -40,6 +43,7 @@ func mountRecordFlags() []cli.Flag {
 	return []cli.Flag{
 		isolationFlag(),
 		onCorruptFlag(),
+		&cli.StringFlag{Name: "grace", DefaultText: "no limit", Usage: "read less for time/T1..T2, by assuming that timestamps are at most `DURATION` out of order"},
 		&cli.StringFlag{Name: "compression", Value: "none", Usage: "`CODEC`: compress records with gzip, snappy, lz4 or zstd"},
 		partitionerFlag("murmur2_random"),
 		boolFlag("write-behind", "let a write return before the cluster has its lines"),
@@ -53,6 +57,18 @@ func mountRecordFlags() []cli.Flag {
 		&cli.StringFlag{Name: "warm-recent", Value: warmRecent, Usage: "`BYTES|DURATION`: limit --warm to the newest records, by size or age"},
 		&cli.StringFlag{Name: "warm-rate", Value: warmRate, Usage: "let --warm read `BYTES` per second"},
 	}
+}
+
+// parseGrace returns the value of --grace, or nil if it isn't given.
+func parseGrace(c *cli.Context) (grace *time.Duration, _ error) {
+	if c.IsSet("grace") {
+		given, err := timestamp.ParseDuration(c.String("grace"))
+		if err != nil {
+			return nil, usage("--grace %q is %v", c.String("grace"), err)
+		}
+		grace = &given
+	}
+	return grace, nil
 }
 
 // monitoringFlags returns the flags of mount and serve for their log and metrics.

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
+	"klogfs/internal/source/cutoff"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
@@ -153,13 +154,37 @@ func (t *Text) resolve(ctx context.Context) error {
 	if !slices.ContainsFunc(t.logs, func(l log) bool { return !l.isResolved }) {
 		return nil
 	}
-	return t.eachLog(ctx, func(ctx context.Context, l *log) (err error) {
-		if !l.isResolved {
-			l.from, l.to, err = t.all.Source.Offsets(ctx, l.Bounds, t.format, t.times)
-			l.isResolved = err == nil
+	return t.eachLog(ctx, t.resolveLog)
+}
+
+func (t *Text) resolveLog(ctx context.Context, l *log) (err error) {
+	if l.isResolved {
+		return nil
+	}
+	only := t.times
+	if t.hasGrace() {
+		state := source.State{Reader: t.all.Source.NewReader(l.Partition, true), End: l.End}
+		if only, err = cutoff.Narrow(ctx, state, only, *t.all.Grace); err != nil {
+			return err
 		}
-		return err
-	})
+	}
+	l.from, l.to, err = t.all.Source.Offsets(ctx, l.Bounds, t.format, only)
+	l.isResolved = err == nil
+	return err
+}
+
+func (t *Text) hasGrace() bool { return cutoff.HasGrace(t.times, t.all.Grace) }
+
+// ownText returns the bounds and the selection of the partition's own text with the same lines.
+func (t *Text) ownText(ctx context.Context, l *log) (source.Bounds, logstore.Selection, error) {
+	bounds, only := l.Bounds, t.times
+	if !t.hasGrace() {
+		return bounds, only, nil
+	}
+	err := t.resolveLog(ctx, l)
+	bounds.End = min(bounds.End, l.to)
+	only.To = l.to
+	return bounds, only, err
 }
 
 // ranges returns what a merge reads between two offsets of each log. It returns nil if that is nothing.

@@ -67,16 +67,34 @@ func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
 	if t.size.isExact {
 		return 0, nil
 	}
-	logs := make([]source.Bounds, len(t.logs))
-	for i, l := range t.logs {
-		logs[i] = l.Bounds
-	}
-	bytes, err := t.all.Source.Unmeasured(ctx, logs, t.format, t.times, most)
+	bytes, err := t.unmeasuredLogs(ctx, most)
 	if err != nil || t.canAddUp() {
 		return bytes, err
 	}
 	err = t.resolve(ctx)
 	return max(bytes, t.unreadBytes()), err
+}
+
+// unmeasuredLogs returns about how many bytes addUp would read.
+func (t *Text) unmeasuredLogs(ctx context.Context, most int64) (int64, error) {
+	if !t.hasGrace() {
+		logs := make([]source.Bounds, len(t.logs))
+		for i, l := range t.logs {
+			logs[i] = l.Bounds
+		}
+		return t.all.Source.Unmeasured(ctx, logs, t.format, t.times, most)
+	}
+	var sum atomic.Int64
+	err := t.eachLog(ctx, func(ctx context.Context, l *log) error { // each has its own selection
+		bounds, only, err := t.ownText(ctx, l)
+		if err != nil {
+			return err
+		}
+		bytes, err := t.all.Source.Unmeasured(ctx, []source.Bounds{bounds}, t.format, only, most)
+		sum.Add(bytes)
+		return err
+	})
+	return sum.Load(), err
 }
 
 // canAddUp reports whether the sizes of the partitions' texts are right for this one. Once it was read, it may have records that they
@@ -124,7 +142,11 @@ func (t *Text) addUp(ctx context.Context) (int64, error) {
 	var sum atomic.Int64
 	var hasOtherSchemas atomic.Bool
 	err := t.eachLog(ctx, func(ctx context.Context, l *log) error {
-		bytes, err := t.all.Source.Size(ctx, l.Bounds, t.format, t.times)
+		bounds, only, err := t.ownText(ctx, l)
+		if err != nil {
+			return err
+		}
+		bytes, err := t.all.Source.Size(ctx, bounds, t.format, only)
 		sum.Add(bytes)
 		if l.Formatter(t.format) != l.format {
 			hasOtherSchemas.Store(true)

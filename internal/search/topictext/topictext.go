@@ -16,7 +16,7 @@ import (
 
 // ErrTooLarge is returned if finding the size or a position would read more of the logs than a mount allows.
 var ErrTooLarge = errors.New("the topic is too large to find its size or its end: read it from its start, read a range such as " +
-	"time/-5m.., or read follow for new records; --exact-sizes lifts the limit")
+	"time/-5m.., or read follow for new records; --grace ends a range of times early, and --exact-sizes lifts the limit")
 
 // Options are those of a mount.
 type Options struct {
@@ -24,6 +24,8 @@ type Options struct {
 	Info   source.Info
 	// MostJump is how many bytes of the logs one read may pass to get to its position.
 	MostJump int64
+	// Grace, if not nil, ends a range of times in each partition, as cutoff.Narrow does.
+	Grace *time.Duration
 	// AwaitWriters is called before each look at the ends of a topic.
 	AwaitWriters func(ctx context.Context, topic string) error
 	Log          *slog.Logger

@@ -4,6 +4,8 @@ package cutoff
 import (
 	"context"
 	"errors"
+	"math"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/source"
@@ -35,22 +37,45 @@ func Find(ctx context.Context, log source.State, ms int64) (Point, error) {
 	case !errors.Is(err, logstore.ErrNoRecord):
 		return Point{}, err
 	}
-	return scan(ctx, log, ms)
-}
-
-// scan returns the first record that is at or after a time or has no timestamp, or else the end of the log.
-func scan(ctx context.Context, log source.State, ms int64) (Point, error) {
-	from, err := log.LogStartOffset(ctx)
+	start, err := log.LogStartOffset(ctx)
 	if err != nil {
 		return Point{}, err
 	}
+	return scan(ctx, log, start, func(timestamp int64) bool { return timestamp >= ms || timestamp == noTimestamp })
+}
+
+// HasGrace reports whether Narrow can end a selection early. grace may be nil.
+func HasGrace(only logstore.Selection, grace *time.Duration) bool {
+	return grace != nil && only.Before < math.MaxInt64-grace.Milliseconds()
+}
+
+// Narrow ends a selection at the log's first record that is at least grace after Before, as cat --grace does. The selection stays as
+// it is if the log has no such record yet, or if damage may hide it.
+func Narrow(ctx context.Context, log source.State, only logstore.Selection, grace time.Duration) (logstore.Selection, error) {
+	horizon := only.Before + grace.Milliseconds()
+	from, err := log.OffsetForTime(ctx, horizon)
+	var end Point
+	if err == nil { // the offset may be that of a transaction's marker, which has the broker's time
+		end, err = scan(ctx, log, from, func(timestamp int64) bool { return timestamp >= horizon })
+	}
+	if errors.Is(err, logstore.ErrNoRecord) || batch.IsCorruption(err) {
+		return only, nil
+	}
+	if err == nil && end.Offset < log.End {
+		only.To = min(only.To, end.Offset)
+	}
+	return only, err
+}
+
+// scan returns the first record from an offset on whose timestamp matches, or else the end of the log.
+func scan(ctx context.Context, log source.State, from int64, matches func(timestamp int64) bool) (Point, error) {
 	const partSize = 4 << 20
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
-	for from < log.End {
+	for size := source.OneBatch; from < log.End; size = partSize {
 		only := view.From(from)
 		only.To = log.End
-		part, err := log.Read(ctx, only, partSize)
+		part, err := log.Read(ctx, only, size)
 		if err != nil {
 			return Point{}, err
 		}
@@ -59,9 +84,8 @@ func scan(ctx context.Context, log source.State, ms int64) (Point, error) {
 				return Point{}, err
 			}
 			for r := new(batch.Record); records.Next(r); {
-				isUndated := r.Timestamp == noTimestamp
-				if r.Offset >= from && r.Offset < log.End && (isUndated || r.Timestamp >= ms) {
-					return Point{Offset: r.Offset, IsUndated: isUndated}, nil
+				if r.Offset >= from && r.Offset < log.End && matches(r.Timestamp) {
+					return Point{Offset: r.Offset, IsUndated: r.Timestamp == noTimestamp}, nil
 				}
 			}
 			if err := records.Err(); err != nil {

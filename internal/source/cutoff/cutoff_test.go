@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"testing"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/source"
@@ -28,6 +29,30 @@ func TestFind(t *testing.T) {
 			got, err := Find(t.Context(), state, ms)
 			if got != (Point{Offset: want}) || err != nil {
 				t.Errorf("time %d in a %s: got %v, %v, want %d", ms, name, got, err, want)
+			}
+		}
+	}
+}
+
+// markedReader finds the first offset for any time, like a log that begins with the new marker of a transaction of old records.
+type markedReader struct{ source.Reader }
+
+func (r markedReader) OffsetForTime(ctx context.Context, _ int64) (int64, error) {
+	return r.LogStartOffset(ctx)
+}
+
+// TestNarrow checks that only a record that is late by the whole grace ends a selection, and never a marker.
+func TestNarrow(t *testing.T) {
+	log := logWith(t, 900, 100, 200, 400, 300, 500)
+	marked := log
+	marked.Reader = markedReader{log.Reader}
+	only := logstore.Everything()
+	only.Before = 200
+	for grace, want := range map[int]int64{0: 2, 1: 3, 200: 3, 201: 5, 301: only.To} {
+		for name, state := range map[string]source.State{"records": log, "marker": marked} {
+			got, err := Narrow(t.Context(), state, only, time.Duration(grace)*time.Millisecond)
+			if got.To != want || err != nil {
+				t.Errorf("%s, grace of %d ms: got %d, %v, want %d", name, grace, got.To, err, want)
 			}
 		}
 	}
