@@ -1,6 +1,7 @@
 package format
 
 import (
+	"fmt"
 	"sync"
 
 	"klogfs/batch"
@@ -33,6 +34,67 @@ func (d *Decoding) Release() {
 // Encoded reports whether a record has a schema ID, or belongs to one of Kafka's internal topics, whose formats are fixed.
 func (f *Formatter) Encoded(r *batch.Record) bool {
 	return isInternal(f.Topic) || f.Schemas != nil && f.Schemas.HasID(r)
+}
+
+// MayBeEncoded is false if the keys, or the values, of the unread records have nothing to decode.
+func (f *Formatter) MayBeEncoded(recs *batch.Records, keys, values bool) bool {
+	return isInternal(f.Topic) || f.Schemas != nil && f.Schemas.MayHaveID(recs, keys, values)
+}
+
+// AppendDecoded appends the JSON of a record's key, or else of its value. It appends nothing if there is nothing to decode, or if it
+// fails.
+func (f *Formatter) AppendDecoded(dst []byte, r *batch.Record, isKey bool) ([]byte, error) {
+	switch {
+	case isInternal(f.Topic):
+		return appendInternal(dst, f.Topic, r, isKey), nil
+	case f.Schemas == nil:
+		return dst, nil
+	case isKey:
+		return f.Schemas.AppendKey(dst, r)
+	}
+	return f.Schemas.AppendValue(dst, r)
+}
+
+func appendInternal(dst []byte, topic string, r *batch.Record, isKey bool) []byte {
+	d := decodeInternal(topic, r)
+	if d == nil {
+		return dst
+	}
+	defer d.Release()
+	if isKey {
+		return append(dst, d.Key...)
+	}
+	return append(dst, d.Value...)
+}
+
+// CheckSchemas returns an error if a selected record of a batch has no line now, because the source of its schema can't be reached.
+// Only the format Decoded fails so, because the others have the record's bytes. Call it before the batch is formatted or measured.
+func (f *Formatter) CheckSchemas(recs *batch.Records, selects func(*batch.Record) bool) error {
+	if !f.needsSchemas() || !f.Schemas.MayHaveID(recs, false, true) {
+		return nil
+	}
+	defer recs.Reset()
+	for r := new(batch.Record); recs.Next(r); {
+		if !selects(r) {
+			continue
+		}
+		if err := f.Schemas.CheckValue(r); err != nil {
+			return fmt.Errorf("offset %d of %s can't be decoded now: %w", r.Offset, f.TopicPartition, err)
+		}
+	}
+	return nil
+}
+
+// CheckSchema is like CheckSchemas, for one record. Its error doesn't name the record.
+func (f *Formatter) CheckSchema(r *batch.Record) error {
+	if !f.needsSchemas() {
+		return nil
+	}
+	return f.Schemas.CheckValue(r)
+}
+
+func (f *Formatter) needsSchemas() bool {
+	return f.Format == Decoded && f.Schemas != nil && !isInternal(f.Topic)
 }
 
 // Decode decodes the value of a record, and with withKey also its key. It returns nil if there is nothing to decode, or if

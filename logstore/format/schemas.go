@@ -21,6 +21,11 @@ type Schemas interface {
 	// AppendKey and AppendValue append one line of JSON to dst. They append nothing if they fail, or if there is no ID.
 	AppendKey(dst []byte, r *batch.Record) ([]byte, error)
 	AppendValue(dst []byte, r *batch.Record) ([]byte, error)
+	// MayHaveID is false if no unread record has an ID in its key, or in its value, as far as these are asked for. It is much
+	// faster than HasID for each record.
+	MayHaveID(recs *batch.Records, keys, values bool) bool
+	// CheckValue returns an error if AppendValue fails only because the source of the schema can't be reached.
+	CheckValue(r *batch.Record) error
 
 	// Edition is different for all Schemas of a partition.
 	Edition() uint64

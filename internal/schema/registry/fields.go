@@ -30,10 +30,43 @@ type field struct {
 	marks *schema.Marks
 }
 
-// HasID implements format.Schemas. With options, any record may have something to decode.
-func (e *edition) HasID(r *batch.Record) bool {
+// HasID implements format.Schemas.
+func (e *edition) HasID(r *batch.Record) bool { return schema.HasID(r) || e.hasOptions() }
+
+// MayHaveID implements format.Schemas.
+func (e *edition) MayHaveID(recs *batch.Records, keys, values bool) bool {
+	return e.hasOptions() || recs.MayFind(&batch.Probe{Keys: keys, Values: values, KeyHeader: keySide.header, ValueHeader: valueSide.header})
+}
+
+// hasOptions reports whether any record may have something to decode.
+func (e *edition) hasOptions() bool {
 	o := &e.serde
-	return schema.HasID(r) || o.Key != "" || o.Value != "" || o.Window != "" || o.Apicurio != "" || o.ConnectJSON || e.hasFile()
+	return o.Key != "" || o.Value != "" || o.Window != "" || o.Apicurio != "" || o.ConnectJSON || e.hasFile()
+}
+
+// CheckValue implements format.Schemas. Its error has only the text of the cause, whose errno would mislead the readers of a mount.
+func (e *edition) CheckValue(r *batch.Record) error {
+	if !e.mayWaitForSchema(r) {
+		return nil
+	}
+	_, err := e.AppendValue(nil, r)
+	if errors.Is(err, schema.ErrUnavailable) {
+		return schema.Unavailable(errors.New(err.Error()))
+	}
+	return nil
+}
+
+// mayWaitForSchema is false if the value of a record needs no registry, or has its answer. It saves decoding the value twice.
+func (e *edition) mayWaitForSchema(r *batch.Record) bool {
+	var p payload
+	switch {
+	case e.serde.Value.Fits(r.Value):
+		return false
+	case e.values.file != nil: // only decoding tells whether the ID is looked up
+		return e.serde.Apicurio != "" || schema.Split(r, r.Value, valueSide.header, &p.Payload) != nil
+	}
+	a := e.locate(&field{side: valueSide, r: r, data: r.Value}, &e.values, &p)
+	return a != nil && errors.Is(a.err, schema.ErrUnavailable)
 }
 
 // AppendKey implements format.Schemas.

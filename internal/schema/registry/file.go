@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -55,6 +56,9 @@ func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) 
 	wire := schema.SplitWith(f.data, nil, &p.Payload)
 	if wire != nil {
 		own, unchecked = from.ownSchemaOf(wire)
+	}
+	if errors.Is(unchecked, schema.ErrUnavailable) && isSmall(wire.Parse()) { // the file could fit by chance
+		return dst, fmt.Errorf("it may begin with a registry's header, which can't be checked: %w", unchecked)
 	}
 	if own != nil {
 		if text, err := e.r.decoders.decode(dst, own, p); err == nil {

@@ -13,6 +13,8 @@ import (
 // smallIDs is above the numbers that a registry reaches by counting.
 const smallIDs = 1 << 24
 
+func isSmall(id schema.ID) bool { return id.Number > 0 && id.Number < smallIDs }
+
 // A latestVersion has the ID of the newest version in the topic's subject. The ID is 0 if the subject is missing or the lookup failed.
 type latestVersion struct {
 	id  int32
@@ -40,7 +42,7 @@ func (all *answers) hasNewVersion() bool {
 		return false
 	}
 	now := all.askLatest()
-	return now.err == nil && now.id != known.id
+	return now.err == nil && (now.id != known.id || errors.Is(known.err, schema.ErrUnavailable))
 }
 
 // isOwn reports whether a subject of the topic has a schema, if that can matter for the text.
@@ -74,7 +76,7 @@ func (all *answers) ownSchemaOf(wire schema.WireID) (*answer, error) {
 // field would also fit without it. That ID may be of another subject, or of a registry that klogfs doesn't know.
 func (e *edition) warnOfHeader(f *field, from *answers, wire schema.WireID, unchecked error) {
 	id := wire.Parse()
-	if id.Number == 0 || id.Number >= smallIDs || from.file.loggedHeader.Load() {
+	if !isSmall(id) || from.file.loggedHeader.Load() {
 		return
 	}
 	advice := "if the producer uses a registry, read with that instead of --decode"
