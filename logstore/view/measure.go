@@ -260,6 +260,9 @@ func (t *segmentText) batchSizes(w *segment.Walker, d *batch.Decoding, all bool)
 	if hidden, err := t.views.Log.Hidden(&d.Records.Header); hidden {
 		return sizes, err
 	}
+	if err := t.checkSchemas(&d.Records); err != nil {
+		return sizes, err
+	}
 	switch {
 	case all:
 		err = sizes.AddRecords(t.format, &d.Records)

@@ -118,9 +118,12 @@ func decodeSmall(d *batch.Decoding, b []byte) bool {
 	return err == nil && d.Records.Header.Magic == batch.Magic && d.Records.Size() <= format.MaxUnsplit
 }
 
-// add adds the text of a batch. It returns false if the stream skips the batch, or if a record is damaged.
+// add adds the text of a batch. It returns false if the stream skips the batch, or would fail at it.
 func (r *run) add(pos int64, recs *batch.Records) bool {
 	if s := r.segment.selection; s != nil && s.ExcludesBatch(&recs.Header) {
+		return false
+	}
+	if r.segment.checkSchemas(recs) != nil {
 		return false
 	}
 	text, err := r.segment.appendBatch(r.text, recs)

@@ -98,6 +98,11 @@ func (t *segmentText) includes(r *batch.Record) bool {
 	return t.selection == nil || t.selection.Includes(r)
 }
 
+// checkSchemas returns an error if a decoded batch has no text now, because a registry can't be reached.
+func (t *segmentText) checkSchemas(recs *batch.Records) error {
+	return t.format.CheckSchemas(recs, t.includes)
+}
+
 // endsAt reports whether no record from an offset on is selected.
 func (t *segmentText) endsAt(offset int64) bool {
 	return t.selection != nil && offset >= t.selection.To

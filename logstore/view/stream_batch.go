@@ -38,6 +38,9 @@ func (s *stream) decodeBatch(b []byte) (int, error) {
 	if err == nil {
 		hidden, err = s.isHidden(&recs.Header)
 	}
+	if err == nil && !hidden && ahead == nil {
+		err = s.piece.text.checkSchemas(recs)
+	}
 	if err != nil {
 		return 0, s.notRead(err)
 	}

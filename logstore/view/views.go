@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -161,14 +162,13 @@ func (v *Views) Remaining(ctx context.Context) (most int64, err error) {
 	return most, nil
 }
 
-// Measure measures the text of the log in all formats.
-func (v *Views) Measure(ctx context.Context) error {
+// Measure measures the text of the log in all formats, and returns the first error. Only one of them needs a registry.
+func (v *Views) Measure(ctx context.Context) (first error) {
 	for _, f := range []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values} { // each measures the later ones, too
-		if _, err := v.View(f).SizeContext(ctx); err != nil {
-			return err
-		}
+		_, err := v.View(f).SizeContext(ctx)
+		first = cmp.Or(first, err)
 	}
-	return nil
+	return first
 }
 
 // grownBytes is how much our own log grows before its text is measured in the background. It is half of what Announce

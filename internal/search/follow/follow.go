@@ -2,6 +2,7 @@
 package follow
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -15,8 +16,10 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // Values of Options.From, as in Kafka's protocol.
@@ -152,7 +155,7 @@ func (f *follower) run(ctx context.Context) error {
 			case errors.Is(err, os.ErrNotExist):
 				err = errors.New("the topic was deleted")
 			case errors.Is(err, syscall.EIO):
-				err = fmt.Errorf("%w: records are damaged: use klogfs check to see where, or mount with --on-corrupt=skip to skip them", err)
+				err = f.explainEIO(err)
 			}
 			return fmt.Errorf("follow %s at offset %d: %w", f.tp, f.next, err)
 		}
@@ -170,6 +173,17 @@ func (f *follower) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// explainEIO says why the next record can't be read. If its JSON can be, it only lacks its schema.
+func (f *follower) explainEIO(err error) error {
+	var record struct{ Decoded struct{ Error string } }
+	isWhole := f.Format == format.Decoded && tree.ReadJSON(f.recordPath(f.next), &record) == nil
+	if isWhole && record.Decoded.Error != "" {
+		return fmt.Errorf("it can't be decoded now: %s: when the schemas can be read again, continue with --from %d",
+			usertext.Escape(record.Decoded.Error), f.next)
+	}
+	return fmt.Errorf("%w: records are damaged: use klogfs check to see where, or mount with --on-corrupt=skip to skip them", err)
 }
 
 const (
@@ -280,9 +294,9 @@ var errOutput = errors.New("write to standard output")
 
 // read returns the text of the records from next up to end, and end. If the text is too
 // long, it returns an earlier end.
-func (f *follower) read(end int64, format logstore.Format) ([]byte, int64, error) {
+func (f *follower) read(end int64, in logstore.Format) ([]byte, int64, error) {
 	for {
-		name := f.rangePath(f.next, end, format)
+		name := f.rangePath(f.next, end, in)
 		info, err := os.Stat(name)
 		if err != nil {
 			return nil, 0, err
@@ -297,18 +311,23 @@ func (f *follower) read(end int64, format logstore.Format) ([]byte, int64, error
 }
 
 // rangePath returns the path of the file with the records from an offset up to another.
-func (f *follower) rangePath(from, to int64, format logstore.Format) string {
-	return f.path("offset", fmt.Sprintf("%d..%d%s", from, to, format.Suffix()))
+func (f *follower) rangePath(from, to int64, in logstore.Format) string {
+	return f.path("offset", fmt.Sprintf("%d..%d%s", from, to, in.Suffix()))
 }
 
 // record identifies the record at an offset. It returns the zero value if the
 // record was deleted, compacted away or damaged.
 func (f *follower) record(offset int64) (printedRecord, error) {
-	text, err := tree.ReadFile(f.path("offset", fmt.Sprintf("%d.json", offset)))
+	text, err := tree.ReadFile(f.recordPath(offset))
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO) {
 		return printedRecord{}, nil
 	}
+	text, _, _ = bytes.Cut(text, []byte(`,"decoded":{`)) // that changes when a missing schema appears
 	return printedRecord{offset, sha256.Sum256(text)}, err
+}
+
+func (f *follower) recordPath(offset int64) string {
+	return f.path("offset", fmt.Sprintf("%d.json", offset))
 }
 
 // isTemporary reports whether to try again after an error: the store is unmounted, or it was

@@ -108,10 +108,10 @@ func (r *run) decode(x *index) {
 	}
 }
 
-// add adds the text of a batch. It returns false if the run would get twice its memory, or if a record is damaged.
+// add adds the text of a batch. It returns false if the run would get twice its memory, or if the stream would fail at the batch.
 func (r *run) add(f format.Formatter, only *logstore.Selection, recs *batch.Records) bool {
 	text, err, most := r.text, error(nil), int(2*r.bytes)
-	if recs.Size() > min(most-len(text), 2*format.MaxUnsplit) {
+	if recs.Size() > min(most-len(text), 2*format.MaxUnsplit) || f.CheckSchemas(recs, only.Includes) != nil {
 		return false
 	}
 	if f.Format == format.Values && only.IncludesBatch(&recs.Header) { // values are shorter than their records

@@ -1,7 +1,9 @@
 package remote_test
 
 import (
+	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -26,8 +28,9 @@ type site struct {
 	registry *registry.Registry
 }
 
-func newSite(t *testing.T, opts source.Options) *site {
-	s := &site{FakeCluster: remote.NewFakeCluster(t), t: t, registry: registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Topic: "t"})}
+func newSite(t *testing.T, opts source.Options, finders ...registry.Finder) *site {
+	schemas := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Topic: "t", Finders: finders})
+	s := &site{FakeCluster: remote.NewFakeCluster(t), t: t, registry: schemas}
 	opts.Schemas = s.registry
 	store := s.Open(opts)
 	s.registry.ReadFrom(source.Schemas(store))
@@ -113,6 +116,27 @@ func TestSchemaAppears(t *testing.T) {
 	s.must(err)
 	if size, err := r.PartSize(record.PartJSON); !strings.HasSuffix(string(text), `"decoded":{"key":null,"value":{"a":"v"},"valueSchema":{"id":1}}}`+"\n") || size != int64(len(text)) {
 		t.Errorf("%q has the size %d, %v", text, size, err)
+	}
+}
+
+// TestRegistryIsAway checks that the format decoded has neither a line nor a size for a record whose schema may come later.
+func TestRegistryIsAway(t *testing.T) {
+	away := func(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
+		return nil, schema.Unavailable(errors.New("no answer"))
+	}
+	s := newSite(t, source.Options{CacheBytes: 1 << 20}, away)
+	s.Add(value(1, "v"))
+	s.Add(logstore.ProducerRecord{Value: []byte("123456789")})
+	r := s.open(format.Decoded, 0)
+	if size, err := r.SizeContext(t.Context()); !errors.Is(err, schema.ErrUnavailable) {
+		t.Errorf("the size is %d, %v", size, err)
+	}
+	if text, _, err := r.ReadText(t.Context(), 0, 100); !errors.Is(err, schema.ErrUnavailable) {
+		t.Errorf("read %q, %v", text, err)
+	}
+	s.check(s.open(format.Decoded, 1), "123456789\n")
+	if text := s.read(s.open(format.JSONL, 0), 0, 1000); !strings.Contains(text, "no answer") {
+		t.Errorf("records.jsonl has %q", text)
 	}
 }
 

@@ -194,6 +194,9 @@ func (s *stream) formatBatch(d *batch.Decoding, h *batch.Header, b []byte) (whol
 	}
 	if err = p.decode(d, h, b); err == nil {
 		recs := &d.Records
+		if err := s.x.format.CheckSchemas(recs, only.Includes); err != nil {
+			return false, err
+		}
 		if whole = s.at.partial == 0 && only.IncludesBatch(&recs.Header) && recs.Size() <= 2*format.MaxUnsplit; whole {
 			s.text, err = s.x.format.AppendRecords(recycle.Grow(s.text, recs.Size()), recs)
 		}
