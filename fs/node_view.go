@@ -84,6 +84,9 @@ func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.Att
 
 // attr fills in the attributes, or returns the errno for err.
 func (n *viewNode) attr(request context.Context, a *fuse.Attr, size announced, err error) syscall.Errno {
+	if err != nil && n.mayFailLater(kernel.Thread(request), err) {
+		size, err = announced{bytes: unknownSize}, nil
+	}
 	if err != nil {
 		return n.m.errno("stat view", n.p.Name(), err)
 	}
