@@ -33,6 +33,11 @@ func relationOf(op gojq.Operator) (relation, bool) {
 // holds reports whether a relation holds between two values.
 func (e *evaluator) holds(rel relation, l, r any) bool {
 	needsOrder := rel.less != rel.greater
+	if needsOrder {
+		if order, ok := compareZonedTimes(l, r); ok {
+			return rel.has(order)
+		}
+	}
 	holds := rel.has(e.compare(l, r, comparing{needsOrder: needsOrder}))
 	if needsOrder {
 		e.checkOrder(l, r, holds)

@@ -11,6 +11,18 @@ import (
 	"klogfs/logstore/format"
 )
 
+// A DecodeError is returned if an expression needs a key or value that can't be decoded. The expression can't catch it.
+type DecodeError struct {
+	field string
+	cause error
+}
+
+// Error names the field and the cause.
+func (e *DecodeError) Error() string { return fmt.Sprintf("decode the %s: %v", e.field, e.cause) }
+
+// Unwrap returns the cause.
+func (e *DecodeError) Unwrap() error { return e.cause }
+
 // recordFields are the fields of an expression's input.
 var recordFields = []string{"key", "value", "headers", "topic", "partition", "offset", "timestamp"}
 
@@ -80,7 +92,7 @@ func (in *input) build(r *batch.Record) (_ any, err error) {
 			object[f.name] = integer(r.Timestamp)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("decode the %s: %w", f.name, err)
+			return nil, &DecodeError{f.name, err}
 		}
 	}
 	return object, nil
@@ -118,28 +130,12 @@ func (in *input) decode(r *batch.Record, isKey bool) ([]byte, error) {
 	withoutSchemas := format.Formatter{TopicPartition: in.format.TopicPartition}
 	marker, marks := in.format.Schemas.(schema.Marker)
 	switch {
-	case withoutSchemas.Encoded(r):
-		return appendInternal(in.text, withoutSchemas.Decode(r, true), isKey), nil
-	case marks && isKey:
-		return marker.MarkKey(in.text, &in.marks, r)
-	case marks:
-		return marker.MarkValue(in.text, &in.marks, r)
+	case !marks || withoutSchemas.Encoded(r):
+		return in.format.AppendDecoded(in.text, r, isKey)
 	case isKey:
-		return in.format.Schemas.AppendKey(in.text, r)
+		return marker.MarkKey(in.text, &in.marks, r)
 	}
-	return in.format.Schemas.AppendValue(in.text, r)
-}
-
-// appendInternal appends the key or value of a record of an internal topic, and releases its decoding, which may be nil.
-func appendInternal(dst []byte, d *format.Decoding, isKey bool) []byte {
-	if d == nil {
-		return dst
-	}
-	defer d.Release()
-	if isKey {
-		return append(dst, d.Key...)
-	}
-	return append(dst, d.Value...)
+	return marker.MarkValue(in.text, &in.marks, r)
 }
 
 func (in *input) headers(r *batch.Record) map[string]any {

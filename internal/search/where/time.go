@@ -38,6 +38,34 @@ func parseMoment(text string) (m moment, ok bool) {
 	return moment{t.Add(-offset), zone != "", offset != 0}, ok && err == nil
 }
 
+// compareZonedTimes returns false unless both values are texts with a date, a time of day and a zone.
+func compareZonedTimes(l, r any) (order int, ok bool) {
+	left, ok := parseZonedTime(l)
+	if !ok {
+		return 0, false
+	}
+	right, ok := parseZonedTime(r)
+	return left.Compare(right), ok
+}
+
+func parseZonedTime(v any) (time.Time, bool) {
+	text, _ := v.(string)
+	if len(text) < len("2006-01-02T15:04Z") || text[4] != '-' || text[13] != ':' {
+		return time.Time{}, false
+	}
+	if t, err := time.Parse(time.RFC3339, text); err == nil { // the usual form, which is much faster
+		return t, true
+	}
+	const minuteSize = len("2006-01-02T15:04")
+	rest, isLeapSecond := strings.CutPrefix(text[minuteSize:], ":60")
+	if isLeapSecond { // package time refuses it
+		m, ok := parseMoment(text[:minuteSize] + ":59" + rest)
+		return m.Truncate(time.Second).Add(time.Second - 1), ok && m.hasZone
+	}
+	m, ok := parseMoment(text)
+	return m.Time, ok && m.hasZone
+}
+
 // needsZone reports whether m lacks a zone, and may mean another one than UTC: that of the other moment, or the local one.
 func (m moment) needsZone(other moment) bool {
 	if m.hasZone || !other.hasZone {

@@ -1,7 +1,7 @@
 // Package where selects records with expressions in jq's language.
 //
-// It differs from jq in one way. A decoder shows decimals and times as strings. These made texts stay strings, but they are
-// compared and calculated with by their meaning.
+// It differs from jq in two ways. A decoder shows decimals and times as strings. These made texts stay strings, but they are
+// compared and calculated with by their meaning. And the operators < and > compare any two times with zones as times.
 //
 //	where.go       compiles expressions; errors.go explains mistakes
 //	shape.go       finds the parts of a record that an expression can see
