@@ -13,7 +13,7 @@ import (
 )
 
 // A Filter selects records by their content. A record must match all of its patterns. Null is matched like an empty
-// text. The zero value selects all records.
+// text. A key or value with a schema matches if its bytes or its JSON do. The zero value selects all records.
 type Filter struct {
 	// Value and Key may be nil.
 	Value, Key *match.Pattern
@@ -35,61 +35,69 @@ func (f *Filter) selectsAll() bool {
 	return f.Value == nil && f.Key == nil && len(f.Headers) == 0 && !f.Invert
 }
 
+// Decodes reports whether the filter looks at the decoded form of records.
+func (f *Filter) Decodes() bool { return f.Value != nil || f.Key != nil || f.Where != nil }
+
+// selects applies the patterns to a record that has nothing to decode.
 func (f *Filter) selects(r *batch.Record) bool {
-	matches := (f.Value == nil || f.Value.Match(r.Value)) && (f.Key == nil || f.Key.Match(r.Key))
-	for i := 0; matches && i < len(f.Headers); i++ {
-		matches = f.Headers[i].matches(r)
-	}
+	matches := (f.Value == nil || f.Value.Match(r.Value)) && (f.Key == nil || f.Key.Match(r.Key)) && f.matchesHeaders(r)
 	return matches != f.Invert
 }
 
-// needsDecoding reports whether a batch has a record whose key or value must be matched in decoded form.
-func (f *Filter) needsDecoding(lines *format.Formatter, recs *batch.Records) bool {
-	if !lines.Format.Decodes() || f.Key == nil && f.Value == nil {
-		return false
-	}
-	defer recs.Reset()
-	for r := new(batch.Record); recs.Next(r); {
-		if lines.Encoded(r) {
-			return true
+func (f *Filter) matchesHeaders(r *batch.Record) bool {
+	for i := range f.Headers {
+		if !f.Headers[i].matches(r) {
+			return false
 		}
 	}
-	return false
+	return true
 }
 
-// selectsDecoded is like selects, but matches the JSON of a key or value that can be decoded. It fails if it needs a schema
-// that is unavailable.
-func (f *Filter) selectsDecoded(lines *format.Formatter, r *batch.Record) (bool, error) {
-	d := lines.Decode(r, f.Key != nil)
-	if d == nil {
-		return f.selects(r), nil
+// needsDecoding reports whether a batch may have a key or value that a pattern must also see in decoded form.
+func (f *Filter) needsDecoding(decoder *format.Formatter, recs *batch.Records) bool {
+	hasKey, hasValue := f.Key != nil, f.Value != nil
+	return (hasKey || hasValue) && decoder.MayBeEncoded(recs, hasKey, hasValue)
+}
+
+// A decodingMatcher matches keys and values by their bytes, and by their JSON.
+type decodingMatcher struct {
+	decoder *format.Formatter
+	// text is used again for each field.
+	text []byte
+}
+
+// matches reports whether all patterns match a record, and ignores Invert. It returns an error if that depends on a missing schema.
+func (m *decodingMatcher) matches(f *Filter, r *batch.Record) (bool, error) {
+	if !f.matchesHeaders(r) {
+		return false, nil
 	}
-	defer d.Release()
-	err := f.checkSchemas(lines.Schemas, d, r)
-	if err != nil {
+	keyMatches, keyErr := m.matchesField(f.Key, r, r.Key, true)
+	if !keyMatches && keyErr == nil {
+		return false, nil
+	}
+	valueMatches, valueErr := m.matchesField(f.Value, r, r.Value, false)
+	switch {
+	case valueErr != nil && !errors.Is(keyErr, schema.ErrUnavailable):
+		return false, fmt.Errorf("decode the value: %w", valueErr)
+	case keyErr != nil && (valueMatches || valueErr != nil):
+		return false, fmt.Errorf("decode the key: %w", keyErr)
+	}
+	return valueMatches, nil
+}
+
+// matchesField looks up no schema if the bytes match. A field that doesn't fit its schema has only its bytes.
+func (m *decodingMatcher) matchesField(p *match.Pattern, r *batch.Record, raw []byte, isKey bool) (_ bool, err error) {
+	if p == nil || p.Match(raw) {
+		return true, nil
+	}
+	m.text, err = m.decoder.AppendDecoded(m.text[:0], r, isKey)
+	if err == nil {
+		return len(m.text) > 0 && p.Match(matched(m.text, raw)), nil
+	}
+	if _, isMissing := errors.AsType[schema.LookupError](err); isMissing || errors.Is(err, schema.ErrUnavailable) {
 		return false, err
 	}
-	decoded := *r
-	decoded.Key = matched(d.Key, r.Key)
-	decoded.Value = matched(d.Value, r.Value)
-	return f.selects(&decoded), nil
-}
-
-// checkSchemas returns an error if a pattern would see bytes only because a schema is unavailable.
-func (f *Filter) checkSchemas(schemas format.Schemas, d *format.Decoding, r *batch.Record) error {
-	if f.Key != nil && len(d.Key) == 0 {
-		_, err := schemas.AppendKey(nil, r)
-		if errors.Is(err, schema.ErrUnavailable) {
-			return fmt.Errorf("decode the key: %w", err)
-		}
-	}
-	if f.Value != nil && len(d.Value) == 0 {
-		_, err := schemas.AppendValue(nil, r)
-		if errors.Is(err, schema.ErrUnavailable) {
-			return fmt.Errorf("decode the value: %w", err)
-		}
-	}
-	return nil
+	return false, nil
 }
 
 // matched returns what patterns see of a key or value. A decoded string has no quotes, so that it matches as plain text does.

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,10 +51,12 @@ type job struct {
 
 	// where applies Filter.Where, if there is one.
 	where    func(*batch.Record) bool
+	matcher  decodingMatcher
 	failures failures
-	// aborted is set if the job can't tell whether a record is selected, because the context has ended, a schema is unavailable
-	// or Filter.Where doesn't end.
-	aborted error
+	// aborted is set if the job must not pass the record at the offset abortedAt, because it can't tell whether that is selected,
+	// or can't print it.
+	aborted   error
+	abortedAt int64
 
 	// The job of a walk has these in place of lines.
 	stepResult
@@ -126,6 +129,8 @@ func (j *job) scan(ctx context.Context, part source.Part) {
 func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, *batch.Records) error) {
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
+	j.matcher.decoder = &j.s.decoder
+	defer func() { j.matcher.text = nil }() // the job may wait long for its turn
 	if j.s.opts.Filter.Where != nil {
 		matcher := j.s.opts.Filter.Where.Matcher(&j.s.decoder)
 		defer matcher.Release()
@@ -156,22 +161,41 @@ func (j *job) newWhere(ctx context.Context, matcher *where.Matcher) func(*batch.
 		switch {
 		case err == nil:
 		case ctx.Err() != nil:
-			j.aborted = ctx.Err()
+			j.aborted, j.abortedAt = ctx.Err(), r.Offset
 		case errors.Is(err, schema.ErrUnavailable):
 			j.abortAt(r, err)
 		case errors.Is(err, where.ErrEndless):
-			j.aborted = err
+			j.aborted, j.abortedAt = err, r.Offset
+		case j.s.tracker() != nil:
+			j.abortAt(r, fmt.Errorf("--where failed: %s; %s", causeOf(err), cmp.Or(whereAdvice(err), skipAdvice)))
 		default:
-			j.failures.note(failure{TopicPartition: j.s.TopicPartition, offset: r.Offset, timestamp: r.Timestamp}, err)
+			j.noteFailure(r, err)
 		}
 		return matches
 	}
 }
 
-// abortAt ends the partition at a record whose schema is unavailable. It keeps only the text of the cause, because the search
-// would take an unavailable source of schemas for an unavailable partition.
+// noteFailure counts a record on which Filter.Where has failed. With a limit, the output may end before the merge needs to know. A run
+// without records tells whether it has got there.
+func (j *job) noteFailure(r *batch.Record, cause error) {
+	j.failures.where.note(j.placeOf(r), cause)
+	if j.failures.where.count == 1 && j.s.opts.Limit > 0 {
+		j.addToRuns(math.MinInt64, 0, r.Offset)
+	}
+}
+
+func (j *job) placeOf(r *batch.Record) failure {
+	return failure{TopicPartition: j.s.TopicPartition, offset: r.Offset, timestamp: r.Timestamp}
+}
+
+// abortAt ends the partition before a record. It keeps only the text of the cause, because the search would take an unavailable
+// source of schemas for an unavailable partition.
 func (j *job) abortAt(r *batch.Record, cause error) {
 	j.aborted = fmt.Errorf("%s can't be searched from offset %d on: %s", j.s.TopicPartition, r.Offset, cause.Error())
+	j.abortedAt = r.Offset
+	if errors.Is(cause, schema.ErrUnavailable) {
+		j.aborted = schema.Unavailable(j.aborted)
+	}
 }
 
 // noteError notes the result of a batch, and reports whether it is damage that the search skips.

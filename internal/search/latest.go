@@ -104,7 +104,7 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 	for r := new(batch.Record); recs.Next(r); {
 		switch {
 		case !j.only.Includes(r):
-		case r.Key != nil && j.s.excludesKey(r.Key):
+		case r.Key != nil && j.s.excludesKey(r):
 		case r.Key != nil:
 			high, low := siphash.Hash128(w.secret[0], w.secret[1], r.Key)
 			isHome := w.partitions == 1 || produce.PartitionForKey(r.Key, w.partitions) == int(w.Partition)
@@ -117,9 +117,16 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 }
 
 // excludesKey reports whether the bytes of a key show that none of its records is selected. Such a key gets no warning either.
-func (s *Search) excludesKey(key []byte) bool {
+func (s *stream) excludesKey(r *batch.Record) bool {
 	filter := &s.opts.Filter
-	return filter.Key != nil && !filter.Invert && !s.opts.Format.Decodes() && !filter.Key.Match(key)
+	if filter.Key == nil || filter.Invert || filter.Key.Match(r.Key) {
+		return false
+	}
+	value := r.Value
+	r.Value = nil // its schema doesn't count
+	isEncoded := s.decoder.Encoded(r)
+	r.Value = value
+	return !isEncoded
 }
 
 // scanLatest scans a part, and notes if records that were the newest of their keys are gone. The cleaner removes one if its

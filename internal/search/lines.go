@@ -1,13 +1,16 @@
 package search
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 
 	"klogfs/batch"
 	"klogfs/internal/base/recycle"
+	"klogfs/internal/schema"
 	"klogfs/internal/search/match"
+	"klogfs/logstore/format"
 )
 
 // candidates iterates over the records of a batch that a job selects.
@@ -17,13 +20,15 @@ type candidates struct {
 	skippers []match.Skipper
 	// decodes is set if the filter needs the decoded records, and isAll if there is no filter.
 	decodes, isAll bool
+	// printer is set if the records are printed, and their lines may need schemas.
+	printer *Printer
 	// latest may be nil.
 	latest *offsetSet
 }
 
 func (j *job) candidates(recs *batch.Records) candidates {
 	filter := &j.s.opts.Filter
-	c := candidates{job: j, recs: recs, decodes: filter.needsDecoding(&j.s.format, recs), isAll: filter.selectsAll(), latest: j.s.latest}
+	c := candidates{job: j, recs: recs, decodes: filter.needsDecoding(&j.s.decoder, recs), isAll: filter.selectsAll(), latest: j.s.latest}
 	if !c.decodes { // else the bytes of the batch don't have the decoded text
 		c.skippers = j.s.skippers
 	}
@@ -36,20 +41,43 @@ func (c *candidates) next(r *batch.Record) bool {
 		if !j.only.Includes(r) || c.latest != nil && !c.latest.has(r.Offset) {
 			continue
 		}
-		matches := c.isAll || c.decodes && j.selectsDecoded(r) || !c.decodes && filter.selects(r)
-		if matches && (j.where == nil || j.where(r)) {
-			return true
+		isSelected := c.isAll || c.decodes && j.selectsDecoded(r) || !c.decodes && filter.selects(r)
+		if !isSelected {
+			j.failures.hasLeftOut = true
+			continue
+		}
+		if j.where == nil || j.where(r) {
+			return c.printer == nil || j.canPrint(c.printer, r)
 		}
 	}
 	return false
 }
 
+// selectsDecoded applies the patterns to a record that may have a schema.
 func (j *job) selectsDecoded(r *batch.Record) bool {
-	selected, err := j.s.opts.Filter.selectsDecoded(&j.s.format, r)
+	filter := &j.s.opts.Filter
+	matches, err := j.matcher.matches(filter, r)
+	switch {
+	case err == nil:
+	case errors.Is(err, schema.ErrUnavailable):
+		j.abortAt(r, err)
+		return false
+	case j.s.tracker() != nil:
+		j.abortAt(r, fmt.Errorf("%w; %s", err, skipAdvice))
+		return false
+	default:
+		j.failures.undecoded.note(j.placeOf(r), err)
+	}
+	return matches != filter.Invert
+}
+
+// canPrint ends the partition at a record whose line needs a schema that is unavailable.
+func (j *job) canPrint(p *Printer, r *batch.Record) bool {
+	err := p.checkSchemas(&j.s.format, r)
 	if err != nil {
 		j.abortAt(r, err)
 	}
-	return selected
+	return err == nil
 }
 
 // scanBatch adds the selected records of a batch, until the memory is used up.
@@ -61,7 +89,11 @@ func (j *job) scanBatch(recs *batch.Records) (err error) {
 		j.newest = max(j.newest, recs.Header.MaxTimestamp)
 		return nil
 	}
-	for c, r := j.candidates(recs), new(batch.Record); c.next(r); {
+	c := j.candidates(recs)
+	if j.s.format.Format == format.Decoded && j.s.format.MayBeEncoded(recs, true, true) {
+		c.printer = j.s.opts.Printer
+	}
+	for r := new(batch.Record); c.next(r); {
 		if j.s.opts.Printer != nil && !j.addLine(&recs.Header, r) {
 			j.next, j.nextTime, j.stopped = r.Offset, r.Timestamp, true
 			if j.saves {
@@ -71,6 +103,9 @@ func (j *job) scanBatch(recs *batch.Records) (err error) {
 		}
 		j.next = r.Offset + 1
 		j.addToRuns(r.Timestamp, 1, j.next)
+	}
+	if j.aborted != nil {
+		j.next = j.abortedAt
 	}
 	j.newest, err = j.endBatch(recs)
 	return err

@@ -30,7 +30,8 @@ type head struct {
 func (s *Search) merge(ctx context.Context, spans []span) error {
 	var streams sync.WaitGroup
 	s.memory = s.budget.join(len(spans))
-	s.isUnordered = s.opts.Printer == nil || len(spans) == 1 && s.joinsRecords()
+	countsAll := s.opts.Printer == nil && (s.opts.Limit == 0 || s.opts.Filter.Where == nil) // else the turn of a failure matters
+	s.isUnordered = countsAll || len(spans) == 1 && s.joinsRecords()
 	defer s.memory.leave()
 	heads := make([]head, len(spans))
 	defer freeJobs(heads)
@@ -98,6 +99,9 @@ func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ erro
 		var next int64
 		for more := true; more; {
 			s.found += h.runs[0].records
+			if h.runs[0].records == 0 {
+				s.failures.isReached = true
+			}
 			h.printed = h.runs[0].end
 			next = h.runs[0].next
 			h.dropRun()

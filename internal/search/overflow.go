@@ -46,9 +46,11 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 	o := &overflow{tape: tape{spill: &j.s.memory.spill}, newest: -1}
 	buf, failures := recycle.Get(largeRecord)[:0], j.failures
 	defer func() { recycle.Put(buf) }()
+	var last int64
 	for more, lines := true, int64(0); more; lines++ {
 		start := len(buf)
 		buf = j.s.opts.Printer.appendRecord(append(buf, make([]byte, lineHeaderSize)...), &j.s.format, h, r)
+		last = r.Offset
 		line := lineHeader{r.Offset, r.Timestamp, len(buf) - start - lineHeaderSize}
 		if line.put(buf[start:]); lines == 0 {
 			o.first = line
@@ -67,6 +69,12 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 	if !o.stopped {
 		o.next, o.bytes = min(h.NextOffset(), j.only.To), int64(h.Size())
 		o.newest, o.err = j.endBatch(c.recs)
+	}
+	switch {
+	case j.aborted != nil:
+		o.next = j.abortedAt
+	case o.err != nil && !j.s.opts.SkipCorrupt: // a group must not pass the damage
+		o.next = last + 1
 	}
 	return o
 }

@@ -2,6 +2,8 @@ package search
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/schema"
 	"klogfs/internal/search/match"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -67,6 +70,22 @@ func (p *Printer) size(f *format.Formatter, h *batch.Header, r *batch.Record) in
 		return p.Template.size(r)
 	}
 	return int(f.Size(h, r))
+}
+
+// checkSchemas returns an error if the text of a record needs a schema whose source can't be reached.
+func (p *Printer) checkSchemas(f *format.Formatter, r *batch.Record) error {
+	if p.Template != nil && p.Template.hasAny("kK") {
+		if _, err := f.AppendDecoded(nil, r, true); errors.Is(err, schema.ErrUnavailable) {
+			return fmt.Errorf("decode the key: %w", err)
+		}
+	}
+	if p.Template != nil && !p.Template.hasAny("sSR") {
+		return nil
+	}
+	if err := f.CheckSchema(r); err != nil {
+		return fmt.Errorf("decode the value: %w", err)
+	}
+	return nil
 }
 
 func (p *Printer) appendRecord(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {

@@ -2,12 +2,14 @@ package search_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"regexp"
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
@@ -38,9 +40,8 @@ func registerColors(t *testing.T, store *logstore.Store) {
 
 const red, blue, unknownID = "\x00\x00\x00\x00\x01\x00", "\x00\x00\x00\x00\x01\x02", "\x00\x00\x00\x00\x09RED"
 
-// TestDecodedFilters checks that patterns match decoded text in the formats that have it, and the stored bytes otherwise. A
-// decoded string is matched without its quotes. Records that can't be decoded are matched by their bytes, and don't change the
-// exit code.
+// TestDecodedFilters checks that patterns match the bytes and the JSON of a record in all formats. A decoded string is matched without
+// its quotes. If a schema is missing, and the patterns match nothing, the search fails.
 func TestDecodedFilters(t *testing.T) {
 	store, opts := schemaStore(t)
 	registerColors(t, store)
@@ -49,6 +50,7 @@ func TestDecodedFilters(t *testing.T) {
 		{{Value: []byte(red)}, {Key: []byte(red), Value: []byte(blue), Headers: header}}, // offsets 0 and 1
 		{{Value: []byte("RED")}, {Value: []byte("x")}},
 		{{Key: []byte("RED"), Value: []byte("x")}, {Value: []byte(unknownID)}, {Key: []byte(blue), Value: []byte("RED")}, {Value: []byte(red), Headers: header}},
+		{{Value: []byte(red[5:]), Headers: []batch.RecordHeader{{Key: []byte(schema.ValueHeader), Value: []byte(red[:5])}}}},
 	} {
 		_, err := p.Append(records...)
 		must(t, err)
@@ -56,38 +58,58 @@ func TestDecodedFilters(t *testing.T) {
 	for _, c := range []struct {
 		value, key, header string
 		invert             bool
-		decoded, stored    string // offsets
+		offsets            string
+		err                error
 	}{
-		{value: "RED", decoded: "02567", stored: "256"},
-		{value: "RED", invert: true, decoded: "134", stored: "01347"},
-		{value: `^(RED|BLUE)$`, decoded: "01267", stored: "26"},
-		{value: `\x01`, stored: "017"},
-		{value: "not found"},
-		{key: "RED", decoded: "14", stored: "4"},
-		{key: "BLUE", value: "RED", decoded: "6"},
-		{value: "RED", header: "yes", decoded: "7"},
-		{header: "yes", decoded: "17", stored: "17"},
+		{value: "RED", offsets: "025678"},
+		{value: "RED", invert: true, offsets: "134"},
+		{value: `^(RED|BLUE)$`, offsets: "012678"},
+		{value: `\x01`, offsets: "017"},
+		{value: "not found", err: search.ErrIncomplete},
+		{value: "not found", invert: true, offsets: "012345678", err: search.ErrIncomplete},
+		{value: "BLUE", invert: true, offsets: "02345678"},
+		{key: "RED", offsets: "14"},
+		{key: "not found"},
+		{key: "BLUE", value: "RED", offsets: "6"},
+		{key: "BLUE", value: "not found"},
+		{value: "RED", header: "yes", offsets: "7"},
+		{header: "yes", offsets: "17"},
 	} {
 		opts.Filter = search.Filter{Value: compile(t, c.value), Key: compile(t, c.key), Invert: c.invert}
 		if c.header != "" {
 			opts.Filter.Headers = []search.Header{{Name: "h", Value: compile(t, c.header)}}
 		}
 		for f := range format.Count {
-			want, got := c.stored, ""
-			if f.Decodes() {
-				want = c.decoded
-			}
+			want, got := c.offsets, ""
 			opts.Format, opts.Printer = f, &search.Printer{Prefix: true}
 			printed := run(t, local.New(store), opts)
 			for _, m := range regexp.MustCompile(` t-0 (\d) `).FindAllStringSubmatch(printed.text, -1) {
 				got += m[1]
 			}
 			opts.Printer = nil
-			if counted := run(t, local.New(store), opts); got != want || counted.found != int64(len(want)) || printed.err != nil || counted.err != nil {
+			counted := run(t, local.New(store), opts)
+			if got != want || counted.found != int64(len(want)) || !errors.Is(printed.err, c.err) || !errors.Is(counted.err, c.err) {
 				t.Errorf("%+v in %s: offsets %q, %v, and the count %d, %v", c, f, got, printed.err, counted.found, counted.err)
 			}
 		}
 	}
+}
+
+// TestPlainSearchNeedsNoSchemas checks that no schema is looked up for a field that no pattern looks at, or whose bytes match.
+func TestPlainSearchNeedsNoSchemas(t *testing.T) {
+	store, opts := schemaStore(t)
+	finder := func(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
+		t.Error("a schema was looked up")
+		return nil, schema.ErrNotFound
+	}
+	opts.Schemas = registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Finders: []registry.Finder{finder}})
+	p := teststore.Partition(t, store, "t-0")
+	teststore.Put(t, p, red, "tea")
+	teststore.Put(t, p, red, "milk")
+	teststore.Put(t, p, "", red+"tea")
+	opts.Format = format.Values
+	opts.Filter.Value = compile(t, "tea")
+	run(t, local.New(store), opts).check(t, "tea\n"+red+"tea\n", nil)
 }
 
 // TestFollowGetsSchema checks that a follower decodes later records with a schema that was missing.

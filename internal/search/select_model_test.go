@@ -1,6 +1,7 @@
 package search_test
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -101,13 +102,17 @@ func (s selection) check(t *testing.T, src source.Source, logs []testLog) {
 	if s.Limit > 0 {
 		lines = lines[:min(int64(len(lines)), s.Limit)]
 	}
-	if got.found != int64(len(lines)) || got.err != nil {
+	reports := strings.Join(got.reports, "\n")
+	var wantErr error
+	if strings.Contains(reports, "--where failed") {
+		wantErr = search.ErrIncomplete
+	}
+	if got.found != int64(len(lines)) || !errors.Is(got.err, wantErr) {
 		t.Errorf("found %d, want %d; %v", got.found, len(lines), got.err)
 	}
 	if diff := difference(got.text, strings.Join(lines, "")); diff != "" && s.Printer != nil {
 		t.Error(diff)
 	}
-	reports := strings.Join(got.reports, "\n")
 	if s.Tail == nil && s.Limit == 0 && (failed > 0) != strings.Contains(reports, fmt.Sprintf("failed on %d record", failed)) {
 		t.Errorf("%d records have failed, but the reports are %q", failed, reports)
 	}

@@ -175,7 +175,7 @@ func TestLatestWithManyKeys(t *testing.T) {
 	}
 }
 
-// TestWhereDecodes checks that Where sees decoded records in a format whose patterns see bytes.
+// TestWhereDecodes checks that Where sees decoded records in a format that shows bytes, and fails on one that it can't decode.
 func TestWhereDecodes(t *testing.T) {
 	store, opts := schemaStore(t)
 	registerColors(t, store)
@@ -194,7 +194,11 @@ func TestWhereDecodes(t *testing.T) {
 		{`.offset == 2`, "", unknownID + "\n", nil},
 	} {
 		opts.Filter = search.Filter{Value: compile(t, c.pattern), Where: compileWhere(t, c.where)}
-		run(t, local.New(store), opts).check(t, c.want, nil, c.reports...)
+		var err error
+		if c.reports != nil {
+			err = search.ErrIncomplete
+		}
+		run(t, local.New(store), opts).check(t, c.want, err, c.reports...)
 	}
 }
 

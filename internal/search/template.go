@@ -5,7 +5,9 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
@@ -24,6 +26,11 @@ type Template struct {
 type field struct {
 	before []byte
 	letter byte
+}
+
+// hasAny reports whether the template has a placeholder with one of some letters.
+func (t *Template) hasAny(letters string) bool {
+	return slices.ContainsFunc(t.fields, func(f field) bool { return strings.IndexByte(letters, f.letter) >= 0 })
 }
 
 // size returns about how long the text of a large record is.
