@@ -53,8 +53,8 @@ func pointToDeletedTopic(c *cli.Context, s source.Source, err error) {
 }
 
 // pointToBucket says how to get past a lost object. raw/ of a mount has the same error for that as for an outage, so it can't be skipped.
-func pointToBucket(c *cli.Context, s source.Source, err error) {
-	if errors.Is(err, search.ErrIncomplete) && isMountOfBucket(s) {
+func pointToBucket(c *cli.Context, s source.Source, out *catOutput) {
+	if out.hasReportedEIO.Load() && isMountOfBucket(s) {
 		note(c, "the mount's log has the cause of an input/output error; to skip lost objects, give --on-corrupt skip %s as the source, "+
 			"with the mount's --key-file and --as-of", usertext.ShellPath(location.Join(s.Info().LogDirs)))
 	}

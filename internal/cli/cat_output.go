@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -28,7 +29,8 @@ type catOutput struct {
 	// piped is set if another program reads the lines.
 	piped bool
 	// search is nil until the source is open.
-	search atomic.Pointer[search.Search]
+	search         atomic.Pointer[search.Search]
+	hasReportedEIO atomic.Bool
 
 	// mu keeps the progress from appearing while lines are written.
 	mu      sync.Mutex
@@ -58,7 +60,12 @@ func (o *catOutput) Write(lines []byte) (int, error) {
 	return o.stdout.Write(lines)
 }
 
-func (o *catOutput) report(err error) { fmt.Fprintf(o.stderr, "klogfs: %s\n", plainText(err)) }
+func (o *catOutput) report(err error) {
+	if errors.Is(err, syscall.EIO) {
+		o.hasReportedEIO.Store(true)
+	}
+	fmt.Fprintf(o.stderr, "klogfs: %s\n", plainText(err))
+}
 
 // errReaderGone ends a search whose lines nobody reads any more.
 var errReaderGone = errors.New("standard output was closed")
