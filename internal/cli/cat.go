@@ -177,7 +177,7 @@ func searchSource(ctx context.Context, c *cli.Context, in source.Source, schemas
 	defer readSchemasFrom(c, schemas, in)()
 	pointToSetAside(c, in, &opts)
 	opts.Report, opts.Schemas, opts.SkipCorrupt, opts.Timeout = out.report, schemas, in.Info().SkipCorrupt, in.Info().Timeout
-	if !opts.Format.Decodes() && opts.Filter.Where == nil && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
+	if !opts.Format.Decodes() && !opts.Filter.Decodes() && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))
 	}
 	if schemas.Serdes().HasFilesOnlyForOthers(opts.Topics.Has) {
@@ -195,6 +195,6 @@ func searchSource(ctx context.Context, c *cli.Context, in source.Source, schemas
 		err = run(ctx, out)
 	}
 	pointToDeletedTopic(c, in, err)
-	pointToBucket(c, in, err)
+	pointToBucket(c, in, out)
 	return found, err
 }

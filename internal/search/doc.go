@@ -17,7 +17,7 @@
 //	            latest_split.go warns of keys in several partitions
 //	tail.go     finds where the last records begin; tail_reader.go reads one partition backwards;
 //	            tail_check.go warns of a newer record before them
-//	failures.go counts the records on which an expression of package where fails
+//	failures.go counts the records of which nobody knows whether they match
 //
 // A search first notes where each log ends, and reads up to there. To follow the topics, it does the same again for
 // the records that have come since.

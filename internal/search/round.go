@@ -54,7 +54,7 @@ type span struct {
 	at *position
 	// format has the schemas that are current when the round begins.
 	format format.Formatter
-	// decoder has them for Filter.Where, even if the format needs none.
+	// decoder has them for the filter, even if the format needs none.
 	decoder format.Formatter
 	// latest, if not nil, has the only offsets that can be selected.
 	latest *offsetSet
@@ -104,7 +104,7 @@ func (s *Search) spansOf(parts []source.State) (spans []span) {
 			r.at.next = max(r.at.next, min(r.at.from, r.End))
 		}
 		r.format = r.at.formatters.Formatter(s.opts.Format)
-		if r.decoder = r.format; s.opts.Filter.Where != nil && !s.opts.Format.Decodes() {
+		if r.decoder = r.format; s.opts.Filter.Decodes() && !s.opts.Format.Decodes() {
 			r.decoder = r.at.formatters.Formatter(format.Decoded)
 		}
 		spans = append(spans, r)

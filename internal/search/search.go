@@ -34,7 +34,7 @@ type Options struct {
 	// each partition is searched up to its end, and each line waits for the next selected record of all partitions.
 	Grace  *time.Duration
 	Filter Filter
-	// Format is that of the lines. If it decodes records, the filter gets their keys and values in decoded form.
+	// Format is that of the lines.
 	Format logstore.Format
 	// Schemas may be nil.
 	Schemas format.Registry
@@ -141,7 +141,7 @@ func newSearch(info source.Info, opts Options, budget *Budget) *Search {
 // Run searches, and returns the number of records that it has printed or counted, also after an error.
 func (s *Search) Run(ctx context.Context) (found int64, err error) {
 	err = s.run(ctx)
-	s.reportFailures(1)
+	s.reportOutcome()
 	s.reportLatest()
 	if err = cmp.Or(s.out.flush(), err); err == nil && s.incomplete {
 		err = ErrIncomplete
