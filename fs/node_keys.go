@@ -68,7 +68,7 @@ func (n *keysNode) await(ctx context.Context) syscall.Errno {
 		return toErrno(err)
 	}
 	if err := kernel.UntilTerminated(ctx, n.log.AwaitKeys); err != nil {
-		return toErrno(err)
+		return n.m.errno("read keys", path.Join(tree.TopicsDir, n.log.Name(), nameKeys), err)
 	}
 	return staleIf(n.log.Deleted())
 }

@@ -3,6 +3,8 @@ package fs
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"syscall"
@@ -11,6 +13,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
@@ -36,6 +39,11 @@ func (m *Mount) firstPartition(ctx context.Context, topic string) (Partition, er
 	t, err := m.store.Topic(ctx, topic) // a broker may have only other partitions of the topic
 	if err != nil {
 		return nil, err
+	}
+	if len(t.Partitions) == 0 {
+		missing := &source.MissingError{Topic: topic, Partitions: t.Missing}
+		m.refused(path.Join(tree.TopicsDir, topic), fmt.Errorf("%w: %s", missing, source.MissingAdvice))
+		return nil, logstore.ErrUnknownTopic
 	}
 	return m.store.Partition(ctx, logstore.TopicPartition{Topic: topic, Partition: t.Partitions[0]})
 }

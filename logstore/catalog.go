@@ -25,6 +25,9 @@ type catalog struct {
 	topicLogs      map[string]*TopicLog // created by Store.TopicLog
 	// ignored has the entries of the log directories that aren't shown, with the reasons.
 	ignored map[*logdir.Dir]map[string]string
+	// markers has the topics in the marker file of each log directory that another process writes to. Unlike topics, it has
+	// also those without a partition here. Nobody changes its elements.
+	markers map[*logdir.Dir]map[string]layout.Topic
 	// changed is the function of Store.OnTopicChange.
 	changed func(topic string)
 	// afterChange has the functions of Store.AfterTopicChange.
@@ -35,6 +38,7 @@ func newCatalog() *catalog {
 	return &catalog{
 		topics: map[string]layout.Topic{}, partitions: map[string]map[int32]*Partition{}, topicLogs: map[string]*TopicLog{},
 		byCollisionKey: map[string][]string{}, byDir: map[*logdir.Dir]int{}, ignored: map[*logdir.Dir]map[string]string{}, changed: func(string) {},
+		markers: map[*logdir.Dir]map[string]layout.Topic{},
 	}
 }
 
@@ -62,6 +66,40 @@ func (c *catalog) records() map[string]layout.Topic {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return maps.Clone(c.topics)
+}
+
+// setMarker replaces the topics of a marker file.
+func (c *catalog) setMarker(d *logdir.Dir, topics map[string]layout.Topic) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.markers[d] = topics
+}
+
+// recordedNames returns the names in the marker files, in any order and with repetitions.
+func (c *catalog) recordedNames() (names []string) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, topics := range c.markers {
+		names = slices.AppendSeq(names, maps.Keys(topics))
+	}
+	return names
+}
+
+// leastRecord returns the ID and the partitions of a topic in the marker file that has the fewest. They differ during a change.
+func (c *catalog) leastRecord(name string) (least layout.Topic, ok bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, topics := range c.markers {
+		record, has := topics[name]
+		if record.Deleting {
+			record.Partitions = 0
+		}
+		if has && (!ok || record.Partitions < least.Partitions) {
+			least = layout.Topic{ID: record.ID, Partitions: record.Partitions}
+			ok = true
+		}
+	}
+	return least, ok
 }
 
 // names returns the names of the topics that have partitions, sorted.
@@ -108,6 +146,13 @@ func (c *catalog) partitionsOf(topic string) []*Partition {
 		parts = append(parts, c.partitions[topic][number])
 	}
 	return parts
+}
+
+// count returns how many partitions a topic has.
+func (c *catalog) count(topic string) int32 {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return int32(len(c.partitions[topic]))
 }
 
 // all returns all partitions in any order.

@@ -169,6 +169,9 @@ func (s *Store) readDir(d *logdir.Dir) error {
 	if err := s.recognizeCopy(d, &marker); err != nil {
 		return err
 	}
+	if err == nil && !d.Own {
+		s.catalog.setMarker(d, marker.Topics)
+	}
 	for name, record := range marker.Topics {
 		old, _ := s.catalog.record(name)
 		if d.Own && old.Deleting {

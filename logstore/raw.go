@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -176,17 +175,29 @@ func (s *Store) mergedCheckpoint(name string) (RootContent, error) {
 // where a copy of the mounted files has them.
 func (s *Store) mergedMarker() (RootContent, error) {
 	f, err := s.readRootFile(s.dirs[0], layout.MarkerFile)
-	if err != nil || !s.Writable() || len(s.dirs) == 1 && !s.markersOutdated.Load() {
+	if err != nil || !s.Writable() || len(s.dirs) == 1 && !s.markersOutdated.Load() && !s.isChangingTopics() {
 		return f, err
 	}
 	topics := s.catalog.records()
-	maps.DeleteFunc(topics, func(_ string, record layout.Topic) bool { return record.Deleting })
 	for name, record := range topics {
+		record.Partitions = min(record.Partitions, s.catalog.count(name)) // new partitions are recorded before they are shown
+		if record.Deleting || record.Partitions == 0 {
+			delete(topics, name)
+			continue
+		}
 		record.Removing, record.Dirs = 0, slices.Repeat([]string{s.dirs[0].ID}, int(record.Partitions))
 		topics[name] = record
 	}
 	f.Content, err = s.encodeMarker(topics)
 	return f, err
+}
+
+func (s *Store) isChangingTopics() bool {
+	if !s.changing.TryLock() {
+		return true
+	}
+	s.changing.Unlock()
+	return false
 }
 
 func (s *Store) readRootFile(d *logdir.Dir, name string) (RootContent, error) {

@@ -41,8 +41,10 @@ func (s *Store) AfterCleanShutdown() bool {
 
 // NodeID returns the ID of the broker in meta.properties of the first log directory: node.id, or
 // broker.id if an older broker has written the file. It returns -1 if there is neither.
-func (s *Store) NodeID() int {
-	file, err := layout.ReadFile(s.opts.Disk, filepath.Join(s.dirs[0].Path, layout.MetaPropertiesFile))
+func (s *Store) NodeID() int { return s.nodeOf(s.dirs[0]) }
+
+func (s *Store) nodeOf(d *logdir.Dir) int {
+	file, err := layout.ReadFile(s.opts.Disk, filepath.Join(d.Path, layout.MetaPropertiesFile))
 	if err != nil {
 		return -1
 	}

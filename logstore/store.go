@@ -71,6 +71,7 @@ type Store struct {
 	groups         *groups.Groups
 	cleaner        *clean.Cleaner
 	clusterConfigs metalog.TopicConfigs // topic configurations of a broker's cluster
+	descriptions   descriptions
 	// doubts has the names of adopted topics, or of log directories, by what is unknown about them. Only Open changes it.
 	doubts map[string][]string
 	// ignoringCase is true once topics were found on a file system that ignores case. After Open, the lock refreshing guards it.
@@ -159,6 +160,7 @@ func newStore(opts Options) *Store {
 		rolled: newRolledLogs(), offline: make(chan struct{}),
 		tasks: locks.NewTurn[locks.StoreMeasuring](),
 	}
+	s.descriptions.confirmed = map[string]Holding{}
 	s.properties.Store(newProperties(given, nil))
 	s.logs = &partition.Env{
 		Segments: segment.NewShared(opts.Disk, opts.Clock, segment.Limits{
@@ -200,6 +202,7 @@ func (s *Store) Close() error {
 	for _, p := range parts {
 		g.Go(p.close)
 	}
+	g.Go(s.descriptions.close)
 	err := g.Wait()
 	s.logs.Segments.Handles.Close() // a reader may just have found new segments of a broker
 	if s.Writable() {

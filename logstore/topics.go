@@ -29,6 +29,8 @@ type Topic struct {
 	ID string `json:"topicId"`
 	// Partitions has the numbers of the partitions in order.
 	Partitions []int32 `json:"partitions"`
+	// Missing has the numbers of the partitions that the topic has besides, on other disks. Only a source sets it: see Store.Holdings.
+	Missing []int32 `json:"missingPartitions,omitempty"`
 	// Config has the configuration keys that were set for this topic.
 	Config map[string]string `json:"config"`
 	// CleanupWaits is set in a copy of a store. Retention and compaction then leave the topic alone until a record is

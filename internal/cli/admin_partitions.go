@@ -68,10 +68,11 @@ func namedPartitions(c *cli.Context, s source.Source) ([]logstore.TopicPartition
 		if err != nil {
 			return nil, explainTopic(c, s, choice.topic, err)
 		}
-		if choice.partitions != nil {
-			t.Partitions = choice.partitions
+		numbers := choice.partitions
+		if numbers == nil {
+			numbers = slices.Concat(t.Partitions, t.Missing)
 		}
-		for _, number := range t.Partitions {
+		for _, number := range numbers {
 			all[logstore.TopicPartition{Topic: choice.topic, Partition: number}] = true
 		}
 	}

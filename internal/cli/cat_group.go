@@ -49,7 +49,7 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	case !isNew && err != nil:
 		return fmt.Errorf("--group: %w", err)
 	}
-	opts.Group = &search.Group{Name: name, Offsets: offsets, ChoosesTopics: len(opts.Topics) == 0}
+	opts.Group = &search.Group{Name: name, Offsets: offsets, ChoosesTopics: len(opts.Topics) == 0, IsOfBroker: isBrokerDisk(s)}
 	if opts.Group.ChoosesTopics {
 		opts.Topics = opts.Group.Topics()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -149,7 +150,7 @@ func partitionsOfTopics(ctx context.Context, s source.Source, topics source.Topi
 		if err != nil {
 			return nil, err
 		}
-		for _, number := range topic.Partitions {
+		for _, number := range slices.Concat(topic.Partitions, topic.Missing) {
 			all = append(all, logstore.TopicPartition{Topic: name, Partition: number})
 		}
 	}

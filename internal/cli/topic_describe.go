@@ -151,6 +151,8 @@ type describedTopic struct {
 	Config     map[string]string       `json:"config"`
 	Effective  map[string]config.Value `json:"effective,omitempty"`
 	Partitions []describedPartition    `json:"partitions"`
+	// Missing has the partitions that are on other disks. PartitionCount includes them.
+	Missing []int32 `json:"missingPartitions,omitempty"`
 }
 
 type describedPartition struct {
@@ -206,7 +208,12 @@ func readTopic(c *cli.Context, s source.Source, name string, filters []replicaFi
 	if err != nil {
 		return nil, err
 	}
-	d := &describedTopic{listedTopic: listedTopic{name, coordinator.IsStateTopic(name)}, TopicID: t.ID, PartitionCount: len(t.Partitions)}
+	d := &describedTopic{listedTopic: listedTopic{name, coordinator.IsStateTopic(name)}, TopicID: t.ID, Missing: t.Missing}
+	d.PartitionCount = len(t.Partitions) + len(t.Missing)
+	if len(t.Partitions) == 0 && len(t.Missing) > 0 { // its configuration is unknown
+		d.Partitions = []describedPartition{}
+		return d, nil
+	}
 	if len(t.Replicas) > 0 {
 		d.ReplicationFactor = len(t.Replicas[0].All)
 	}
@@ -272,7 +279,13 @@ func (t *describedTopic) text(w io.Writer, withHeading, withPartitions bool) str
 		if t.ReplicationFactor > 0 {
 			fmt.Fprintf(&b, "\tReplicationFactor: %d", t.ReplicationFactor)
 		}
-		fmt.Fprintf(&b, "\tConfigs: %s\n", strings.Join(configs, ","))
+		if len(t.Missing) > 0 {
+			fmt.Fprintf(&b, "\tMissingPartitions: %s", source.ListNumbers(t.Missing))
+		}
+		if len(t.Missing) < t.PartitionCount {
+			fmt.Fprintf(&b, "\tConfigs: %s", strings.Join(configs, ","))
+		}
+		b.WriteString("\n")
 	}
 	for _, p := range t.Partitions {
 		if !withPartitions {

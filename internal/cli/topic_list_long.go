@@ -13,9 +13,9 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/glance"
-	"klogfs/internal/source/local"
 	"klogfs/internal/source/remote"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // measuredTopic is a line of topic list --long --json. What doesn't exist or is unknown is null.
@@ -65,7 +65,7 @@ func topicListLong(c *cli.Context, s source.Source) error {
 		}
 		t.Bytes = sum(t.Bytes, size, t.lacksBytes)
 	}
-	noteOtherBrokers(c, s, logs)
+	noteOtherBrokers(c, s)
 	badSizes.warn(c, "the size is unknown")
 	badTimes.warn(c, "the newest record is unknown")
 	for _, t := range topics {
@@ -73,22 +73,18 @@ func topicListLong(c *cli.Context, s source.Source) error {
 			t.lacksRecords = true
 			t.lacksBytes = true
 			t.lacksNewest = true
-			warn(c, "the topic %q has no partitions here, or was just deleted", t.Topic)
+			warn(c, "the topic %q was just deleted", t.Topic)
 		}
 	}
 	return printMeasured(c, topics)
 }
 
-// noteOtherBrokers says if the figures may lack partitions. A mount doesn't tell whose disk it shows, but a gap does.
-func noteOtherBrokers(c *cli.Context, s source.Source, logs []source.State) {
-	dirs, isLocal := s.(*local.Store)
-	isBrokers := isLocal && s.Info().ClusterID != "" && !dirs.IsMirror()
-	hasGap := false
-	for i, log := range logs {
-		previous := logstore.TopicPartition{Topic: log.Topic, Partition: log.Partition - 1}
-		hasGap = hasGap || log.Partition > 0 && (i == 0 || logs[i-1].TopicPartition != previous)
+// noteOtherBrokers says if the figures may lack partitions: without the metadata log, a broker's disk doesn't tell the highest ones.
+func noteOtherBrokers(c *cli.Context, s source.Source) {
+	if !isBrokerDisk(s) {
+		return
 	}
-	if isBrokers || hasGap {
+	if _, err := s.Topic(c.Context, layout.MetadataTopic); err != nil {
 		note(c, "the figures cover only the partitions in %s: other brokers may have more", s.Info().Name)
 	}
 }

@@ -14,6 +14,9 @@ type Group struct {
 	Offsets map[logstore.TopicPartition]int64
 	// ChoosesTopics is set if Options.Topics are those of the group. Some of them may be missing, because commits outlast a topic.
 	ChoosesTopics bool
+	// IsOfBroker is set if the source is a broker's disk. A broker deletes the commits of a deleted topic, so other brokers have
+	// the partitions that only the group has.
+	IsOfBroker bool
 	// Tracker is nil unless the group commits. It can't be combined with times, Latest or Tail, and needs a Printer.
 	Tracker Tracker
 }
@@ -46,8 +49,10 @@ func (s *Search) reportAbsent(parts []source.State) {
 	g := s.opts.Group
 	var uncommitted, missing []error
 	exists := make(map[logstore.TopicPartition]bool, len(parts))
-	for _, p := range parts {
+	for _, p := range s.watcher.all {
 		exists[p.TopicPartition] = true
+	}
+	for _, p := range parts {
 		if _, ok := g.Offsets[p.TopicPartition]; !ok && p.End > 0 && g.Tracker == nil {
 			uncommitted = append(uncommitted, fmt.Errorf("group %q has no offset for %s: starting at its first record", g.Name, p.TopicPartition))
 		}
@@ -59,6 +64,9 @@ func (s *Search) reportAbsent(parts []source.State) {
 	}
 	s.notifyOfSome(uncommitted)
 	s.notifyOfSome(missing)
+	if g.IsOfBroker && missing != nil {
+		s.incomplete = true
+	}
 }
 
 // reportCommitsOutside reports the commits that are outside their logs. A follower may see a log only in a later round.

@@ -11,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source"
 )
 
 // splitKeys finds the keys that have a value in another partition than that of their newest record. Compaction keeps such a
@@ -99,9 +100,9 @@ func (k *splitKeys) partitionsOf(records ...keyRecord) string {
 		numbers = append(numbers, k.spans[r.span].Partition)
 	}
 	if len(numbers) == 1 {
-		return "partition " + listNumbers(numbers)
+		return "partition " + source.ListNumbers(numbers)
 	}
-	return "partitions " + listNumbers(numbers)
+	return "partitions " + source.ListNumbers(numbers)
 }
 
 // nameKey returns the key of a record for a message. It reads the record again, because a keyTable has only hashes.

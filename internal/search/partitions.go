@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"klogfs/internal/source"
 )
@@ -34,29 +32,12 @@ func (p Partitions) check(logs []source.State) error {
 				continue
 			}
 			if topic := logs[0].Topic; topic == logs[len(logs)-1].Topic {
-				return fmt.Errorf("topic %q has no partition %d, only %s", topic, n, listNumbers(numbers))
+				return fmt.Errorf("topic %q has no partition %d, only %s", topic, n, source.ListNumbers(numbers))
 			}
-			return fmt.Errorf("none of the topics has a partition %d, only %s", n, listNumbers(numbers))
+			return fmt.Errorf("none of the topics has a partition %d, only %s", n, source.ListNumbers(numbers))
 		}
 	}
 	return nil
-}
-
-// listNumbers writes sorted numbers as in 0-3,7.
-func listNumbers(numbers []int32) string {
-	var ranges []string
-	for len(numbers) > 0 {
-		n := 1
-		for n < len(numbers) && numbers[n] == numbers[n-1]+1 {
-			n++
-		}
-		text := strconv.Itoa(int(numbers[0]))
-		if n > 1 {
-			text += "-" + strconv.Itoa(int(numbers[n-1]))
-		}
-		ranges, numbers = append(ranges, text), numbers[n:]
-	}
-	return strings.Join(ranges, ",")
 }
 
 // A partitionWatcher hides the partitions that aren't selected, so that nothing reads them or waits for them.
@@ -76,10 +57,44 @@ func newPartitionWatcher(all source.Watcher, selected Partitions) *partitionWatc
 
 // Logs implements source.Watcher.
 func (w *partitionWatcher) Logs(ctx context.Context) (_ []source.State, err error) {
-	if w.all, err = w.Watcher.Logs(ctx); len(w.selected) == 0 {
-		return w.all, err
+	w.all, err = w.Watcher.Logs(ctx)
+	logs := w.all
+	if len(w.selected) > 0 {
+		logs = slices.DeleteFunc(slices.Clone(w.all), func(l source.State) bool { return !w.selected.has(l.Partition) })
 	}
-	return slices.DeleteFunc(slices.Clone(w.all), func(l source.State) bool { return !w.selected.has(l.Partition) }), err
+	if slices.ContainsFunc(logs, source.State.IsMissing) {
+		logs = joinMissing(logs)
+	}
+	return logs, err
+}
+
+// joinMissing leaves only one of the missing partitions of each topic, whose error names them all.
+func joinMissing(logs []source.State) (joined []source.State) {
+	for len(logs) > 0 {
+		missing := &source.MissingError{Topic: logs[0].Topic}
+		var present []int32
+		var last source.State
+		for len(logs) > 0 && logs[0].Topic == missing.Topic {
+			if l := logs[0]; l.IsMissing() {
+				missing.Partitions = append(missing.Partitions, l.Partition)
+				last = l
+			} else {
+				present = append(present, l.Partition)
+				joined = append(joined, l)
+			}
+			logs = logs[1:]
+		}
+		if missing.Partitions == nil {
+			continue
+		}
+		advice := source.MissingAdvice
+		if present != nil {
+			advice += ", or read only the others with -p " + source.ListNumbers(present)
+		}
+		last.Err = fmt.Errorf("%w: %s", missing, advice)
+		joined = append(joined, last)
+	}
+	return joined
 }
 
 // counts returns how many partitions each topic has.

@@ -19,7 +19,9 @@ func Schemas(s Source) schema.Origin {
 		return func(ctx context.Context) (logs []schema.Log, _ error) {
 			states, err := AwaitLogs(ctx, w, info.Timeout)
 			for _, state := range states {
-				logs = append(logs, schemaLog(state))
+				if !state.IsMissing() { // the registry says what to do without its topic
+					logs = append(logs, schemaLog(state))
+				}
 			}
 			return logs, err
 		}

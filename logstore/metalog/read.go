@@ -135,44 +135,63 @@ func (c *reader) skip(reason error) { c.skipped = cmp.Or(c.skipped, reason) }
 // readSnapshot replaces the image by that in the newest snapshot in the directory of the log.
 // Without a readable snapshot, it keeps it.
 func (c *reader) readSnapshot() error {
-	env := c.log.Env
-	infos, err := env.Disk.List(env.Dir)
+	name, end, err := newestSnapshot(c.log)
 	if err != nil {
 		return err
 	}
-	newest := ""
-	for _, info := range infos { // sorted by name, which begins with the offset
-		if strings.HasSuffix(info.Name, layout.SuffixSnapshot) {
-			newest = info.Name
-		}
-	}
-	if newest == "" {
-		c.skip(fmt.Errorf("%s has no snapshot of the records below offset %d", c.log.Name(), c.log.LogStartOffset()))
+	if name == "" {
+		c.skip(errNoSnapshot(c.log))
 		return nil
 	}
-	digits, _, _ := strings.Cut(newest, "-")
-	if end, err := strconv.ParseInt(digits, 10, 64); err == nil && (end < c.log.LogStartOffset() || end > c.log.EndOffset()) {
+	if end >= 0 && (end < c.log.LogStartOffset() || end > c.log.EndOffset()) {
 		c.skip(fmt.Errorf("the newest snapshot of %s ends at offset %d, but the log has the offsets from %d to %d",
 			c.log.Name(), end, c.log.LogStartOffset(), c.log.EndOffset()))
 	}
-	f, err := env.Disk.Open(c.log.Path(newest))
+	before := c.image
+	c.image = NewImage()
+	if err = applySnapshot(c.log, name, c.apply); err != nil {
+		c.image = before
+	}
+	return err
+}
+
+func errNoSnapshot(log *partition.Log) error {
+	return fmt.Errorf("%s has no snapshot of the records below offset %d", log.Name(), log.LogStartOffset())
+}
+
+// newestSnapshot returns the name of the newest snapshot of a log, or "". end is the offset after its records, or −1 if unknown.
+func newestSnapshot(log *partition.Log) (name string, end int64, _ error) {
+	infos, err := log.Env.Disk.List(log.Env.Dir)
+	if err != nil {
+		return "", -1, err
+	}
+	for _, info := range infos { // sorted by name, which begins with the offset
+		if strings.HasSuffix(info.Name, layout.SuffixSnapshot) {
+			name = info.Name
+		}
+	}
+	digits, _, _ := strings.Cut(name, "-")
+	if end, err := strconv.ParseInt(digits, 10, 64); err == nil {
+		return name, end, nil
+	}
+	return name, -1, nil
+}
+
+// applySnapshot calls a function for each record of a snapshot.
+func applySnapshot(log *partition.Log, name string, apply func(*batch.Record)) error {
+	f, err := log.Env.Disk.Open(log.Path(name))
 	if err != nil {
 		return err
 	}
-	before := c.image
-	c.image = NewImage()
 	info, err := f.Stat()
 	if err == nil {
-		err = c.readBatches(batch.NewScanner(f, 0, info.Size))
-	}
-	if err != nil {
-		c.image = before
+		err = applyBatches(batch.NewScanner(f, 0, info.Size), log.Shared.Segments.Budget, apply)
 	}
 	return errors.Join(err, f.Close())
 }
 
-func (c *reader) readBatches(sc *batch.Scanner) error {
-	dec, recs := batch.Decoder{Budget: c.log.Shared.Segments.Budget}, batch.Records{}
+func applyBatches(sc *batch.Scanner, budget *batch.Budget, apply func(*batch.Record)) error {
+	dec, recs := batch.Decoder{Budget: budget}, batch.Records{}
 	defer dec.Trim(0)
 	for sc.Next() {
 		b, err := sc.Batch()
@@ -184,7 +203,7 @@ func (c *reader) readBatches(sc *batch.Scanner) error {
 		}
 		var r batch.Record
 		for !recs.Header.Attributes.Control() && recs.Next(&r) {
-			c.apply(&r)
+			apply(&r)
 		}
 	}
 	return sc.Err()

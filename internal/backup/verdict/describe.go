@@ -48,11 +48,8 @@ func (b *examined) findMissingLogs(v *Verdict) {
 	}
 	var missing []string
 	for name, t := range needed {
-		// A damaged metadata log may have any number.
-		for number := range min(t.Partitions, int32(len(t.Logs)+inventory.MostMissing)) {
-			if t.Logs[number] == nil {
-				missing = append(missing, layout.TopicPartition{Topic: name, Partition: number}.String())
-			}
+		for _, number := range t.Missing() {
+			missing = append(missing, layout.TopicPartition{Topic: name, Partition: number}.String())
 		}
 	}
 	switch {

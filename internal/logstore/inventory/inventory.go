@@ -138,6 +138,16 @@ func (t *Topic) addLogs(all namesakes) {
 	}
 }
 
+// Missing returns the numbers of the partitions without a log. It limits them, because a damaged metadata log may have any number.
+func (t *Topic) Missing() (numbers []int32) {
+	for number := range min(t.Partitions, int32(len(t.Logs)+MostMissing)) {
+		if t.Logs[number] == nil {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
 // SeemsCompacted reports whether Kafka always compacts the topic, or a cleaner has worked on it.
 func (t *Topic) SeemsCompacted() bool {
 	for _, replicas := range t.Logs {

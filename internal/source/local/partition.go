@@ -2,6 +2,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -37,7 +38,21 @@ func localPartitions(parts []*logstore.Partition) []source.Partition {
 	return all
 }
 
-type localTopic struct{ *logstore.TopicLog }
+type localTopic struct {
+	*logstore.TopicLog
+	store *Store
+}
+
+// AwaitKeys fails for a part of a topic, because any key may have its newest value in the rest.
+func (t localTopic) AwaitKeys(ctx context.Context) error {
+	if !t.Writable() {
+		h, err := t.store.holding(ctx, t.Name())
+		if err = cmp.Or(err, checkWhole(h)); err != nil {
+			return err
+		}
+	}
+	return t.TopicLog.AwaitKeys(ctx)
+}
 
 func (t localTopic) Partitions() []source.Partition { return localPartitions(t.TopicLog.Partitions()) }
 

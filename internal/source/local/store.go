@@ -100,10 +100,8 @@ func (s *Store) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, 
 	return localPartition{p}, p.Offline()
 }
 
-func (s *Store) TopicNames(context.Context) (names []string, _ error) {
-	for _, t := range s.Topics() {
-		names = append(names, t.Name)
-	}
+func (s *Store) TopicNames(context.Context) ([]string, error) {
+	names := s.KnownTopics()
 	for name := range s.seen.Range {
 		names = append(names, name.(string))
 	}
@@ -124,11 +122,26 @@ func (s *Store) Partitions(context.Context) []source.Partition {
 
 func (s *Store) TopicLog(_ context.Context, name string) (source.TopicLog, error) {
 	t, err := s.Store.TopicLog(name)
-	return localTopic{t}, err
+	return localTopic{t, s}, err
 }
 
-func (s *Store) Topic(_ context.Context, name string) (logstore.Topic, error) {
-	return s.Store.Topic(name)
+func (s *Store) Topic(ctx context.Context, name string) (logstore.Topic, error) {
+	if s.Writable() {
+		return s.Store.Topic(name)
+	}
+	h, err := s.holding(ctx, name)
+	if err != nil {
+		return logstore.Topic{}, err
+	}
+	t, err := s.Store.Topic(name)
+	if err != nil && len(h.Missing) == 0 {
+		return t, err
+	}
+	if err != nil { // all its partitions are on other disks
+		t = logstore.Topic{Name: name, ID: h.ID}
+	}
+	t.Missing = slices.DeleteFunc(h.Missing, func(number int32) bool { return slices.Contains(t.Partitions, number) })
+	return t, nil
 }
 
 func (s *Store) CreateTopic(_ context.Context, name string, partitions int32, config map[string]string) error {

@@ -53,7 +53,15 @@ func (w *watcher) Select(isWanted func(partition int32) bool) { w.isWanted = isW
 
 // Logs implements source.Watcher.
 func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
-	parts, refresh := w.selected(), !w.store.justOpened.Swap(false)
+	holdings, err := w.store.Holdings(ctx, w.selected()...)
+	if err != nil {
+		return nil, err
+	}
+	var parts []*logstore.Partition
+	for _, h := range holdings {
+		parts = append(parts, h.Present...)
+	}
+	refresh := !w.store.justOpened.Swap(false)
 	for _, p := range parts {
 		if err := p.AwaitReady(ctx); err != nil {
 			return nil, err
@@ -80,32 +88,24 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 		})
 	}
 	w.logs = logs
-	err := cmp.Or(g.Wait(), w.checkPresent())
-	return w.addIgnored(all), err
+	err = cmp.Or(g.Wait(), w.checkPresent())
+	return addMissing(w.addIgnored(all), holdings), err
 }
 
-// selected returns the partitions of the topics. For a single topic it doesn't look at the others: a mount asks for the
+// selected returns the names of the topics, sorted. Without a pattern it doesn't look at the others: a mount asks for the
 // topic with the schemas each second.
-func (w *watcher) selected() (parts []*logstore.Partition) {
-	if len(w.topics) > 1 || slices.ContainsFunc(w.topics, source.IsPattern) {
-		return slices.DeleteFunc(w.store.Store.Partitions(), func(p *logstore.Partition) bool { return !w.topics.Has(p.TopicPartition().Topic) })
+func (w *watcher) selected() []string {
+	if !slices.ContainsFunc(w.topics, source.IsPattern) {
+		return slices.Compact(slices.Sorted(slices.Values(w.topics)))
 	}
-	for _, name := range w.topics {
-		_, unknown := w.store.Store.Topic(name) // looks for new partitions
-		if t, err := w.store.Store.TopicLog(name); unknown == nil && err == nil {
-			parts = t.Partitions()
-		}
-	}
-	return parts
+	return slices.DeleteFunc(w.store.KnownTopics(), func(name string) bool { return !w.topics.Has(name) })
 }
 
 // addIgnored adds the partitions that the store doesn't show, such as symbolic links, with the reason as their error.
 func (w *watcher) addIgnored(all []source.State) []source.State {
 	for _, entry := range w.store.Ignored() {
 		tp, err := logstore.ParseTopicPartition(entry.Name)
-		i, shown := slices.BinarySearchFunc(all, tp, func(p source.State, tp logstore.TopicPartition) int {
-			return cmp.Or(cmp.Compare(p.Topic, tp.Topic), cmp.Compare(p.Partition, tp.Partition))
-		})
+		i, shown := slices.BinarySearchFunc(all, tp, comparePartition)
 		if err == nil && !shown && w.topics.Has(tp.Topic) {
 			err = fmt.Errorf("%s is not searched: %s", location.Show(filepath.Join(entry.LogDir, entry.Name)), entry.Reason)
 			all = slices.Insert(all, i, source.State{TopicPartition: tp, Err: err})

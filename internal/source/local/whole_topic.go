@@ -17,7 +17,11 @@ import (
 
 func (s *Store) topicBounds(ctx context.Context, topic string, isOpening bool) ([]source.Bounds, error) {
 	w := watcher{store: s, topics: source.Topics{topic}}
-	parts := w.selected()
+	h, err := s.holding(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	parts := h.Present
 	if len(parts) == 0 {
 		return nil, cmp.Or(w.checkPresent(), fmt.Errorf("%s: %w", topic, logstore.ErrUnknownTopic))
 	}
@@ -32,11 +36,11 @@ func (s *Store) topicBounds(ctx context.Context, topic string, isOpening bool) (
 			return err
 		})
 	}
-	err := g.Wait()
+	err = g.Wait()
 	for _, log := range w.addIgnored(shown) {
 		err = cmp.Or(err, log.Err)
 	}
-	return all, cmp.Or(w.checkPresent(), err)
+	return all, cmp.Or(w.checkPresent(), err, checkWhole(h))
 }
 
 func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, isOpening bool) (source.Bounds, error) {

@@ -25,14 +25,7 @@ type rawWatcher struct {
 // Logs implements source.Watcher.
 func (w *rawWatcher) Logs(ctx context.Context) ([]source.State, error) {
 	if m := w.m; w.local == nil {
-		dirs, opts := []string{m.path(tree.RawDir)}, m.opts.Options
-		opts.ReadOnly, opts.MustExist, opts.Background, opts.Topics = true, true, false, w.topics.Has
-		if !m.opts.Follow && canBypass(dirs[0], m.status.LogDirs) {
-			dirs = m.status.LogDirs
-		} else {
-			opts.Disk = RawDisk{}
-		}
-		store, err := local.Open(dirs, opts)
+		store, err := m.openRaw(w.topics.Has)
 		if err != nil {
 			return nil, err
 		}
@@ -41,6 +34,18 @@ func (w *rawWatcher) Logs(ctx context.Context) ([]source.State, error) {
 		m.mu.Unlock()
 	}
 	return w.local.Logs(ctx)
+}
+
+// openRaw opens some topics of the log directories behind the mount.
+func (m *Mount) openRaw(has func(topic string) bool) (*local.Store, error) {
+	dirs, opts := []string{m.path(tree.RawDir)}, m.opts.Options
+	opts.ReadOnly, opts.MustExist, opts.Background, opts.Topics = true, true, false, has
+	if !m.opts.Follow && canBypass(dirs[0], m.status.LogDirs) {
+		dirs = m.status.LogDirs
+	} else {
+		opts.Disk = RawDisk{}
+	}
+	return local.Open(dirs, opts)
 }
 
 // canBypass reports whether the log directories of a mount can be read directly, which is several times as fast as

@@ -21,8 +21,22 @@ import (
 
 // TopicNames implements source.TopicAdmin.
 func (m *Mount) TopicNames(context.Context) ([]string, error) {
-	return readNames(m.path(tree.TopicsDir))
+	names, err := readNames(m.path(tree.TopicsDir))
+	if err != nil || !m.mayLackPartitions() {
+		return names, err
+	}
+	store, err := m.openRaw(func(string) bool { return false })
+	if err != nil {
+		return nil, err
+	}
+	names = append(names, store.KnownTopics()...)
+	slices.Sort(names)
+	return slices.Compact(names), store.Close()
 }
+
+// mayLackPartitions reports whether the mount shows log directories of another process. It has no directory for a topic whose
+// partitions are all on other disks.
+func (m *Mount) mayLackPartitions() bool { return !m.isCluster() && !m.status.Writable }
 
 func (m *Mount) topicStatus(name string) (st tree.TopicStatus, _ error) {
 	if err := logstore.ValidateTopic(name); err != nil {
@@ -33,9 +47,17 @@ func (m *Mount) topicStatus(name string) (st tree.TopicStatus, _ error) {
 }
 
 // Topic implements source.TopicAdmin.
-func (m *Mount) Topic(_ context.Context, name string) (logstore.Topic, error) {
+func (m *Mount) Topic(ctx context.Context, name string) (logstore.Topic, error) {
 	st, err := m.topicStatus(name)
-	return st.Topic, err
+	if !errors.Is(err, logstore.ErrUnknownTopic) || !m.mayLackPartitions() {
+		return st.Topic, err
+	}
+	store, err := m.openRaw(func(topic string) bool { return topic == name })
+	if err != nil {
+		return logstore.Topic{}, err
+	}
+	t, err := store.Topic(ctx, name)
+	return t, cmp.Or(err, store.Close())
 }
 
 // configStatus is like topicStatus, but fails if a cluster hasn't told the configuration.
