@@ -50,6 +50,7 @@ func TestMountOfCluster(t *testing.T) {
 		{"Outage", withRealLimits(testClusterOutage)},
 		{"MissingNode", withRealLimits(testClusterMissingNode)},
 		{"UncleanElection", withRealLimits(testClusterUncleanElection)},
+		{"Disk", testClusterDisk},
 		{"RefusedRecords", testClusterRefusedRecords},
 		{"WriteBehind", testClusterWriteBehind},
 		{"DeletedTopic", testClusterDeletedTopic},
