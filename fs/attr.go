@@ -82,6 +82,7 @@ const (
 	kindWriteDecoded
 	kindTopicWriteDecoded
 	kindFetchOne
+	kindStableEnd
 )
 
 // inode returns the identity of a node: the inode number that stat shows, and a generation. The

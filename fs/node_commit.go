@@ -12,6 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
@@ -65,14 +66,22 @@ func (n *committedNode) parse(ctx context.Context, text string) (int64, error) {
 		start, _, err := p.Bounds(ctx)
 		return start, err
 	case "latest":
-		_, end, err := p.Bounds(ctx)
-		return end, err
+		return stableEnd(ctx, p)
 	}
 	offset, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
 		return 0, fmt.Errorf("%q is not an offset, earliest or latest: %w", text, syscall.EINVAL)
 	}
 	return offset, nil
+}
+
+// stableEnd returns the offset up to which a reader may commit.
+func stableEnd(ctx context.Context, p Partition) (int64, error) {
+	_, end, err := p.Bounds(ctx)
+	if stored, ok := p.(source.StoredPartition); ok && err == nil { // the bounds of a cluster end there anyway
+		return stored.StableEnd()
+	}
+	return end, err
 }
 
 // enterCommit looks up tree.CommitFile.

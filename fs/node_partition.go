@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"strconv"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -157,6 +158,9 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	if name == tree.NewestFile {
 		return n.enterReport(ctx, n.id(syscall.S_IFREG, kindNewest), n.newest, out)
 	}
+	if name == tree.StableEndFile && n.mayPassOpen() {
+		return n.enterFile(ctx, n.id(syscall.S_IFREG, kindStableEnd), n.stableEnd, out)
+	}
 	if name == tree.FetchFile {
 		return n.enterFetch(ctx, kindFetch, 1<<20, out)
 	}
@@ -173,6 +177,25 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 		return n.enterFollow(ctx, n.p, f.format, n.id(syscall.S_IFREG, f.kind), out), 0
 	}
 	return nil, syscall.ENOENT
+}
+
+// mayPassOpen reports whether the partition's views go on behind an open transaction while nobody writes to the log.
+func (n *partitionNode) mayPassOpen() bool {
+	_, isStored := n.p.(source.StoredPartition)
+	return isStored && !n.p.Writable() && n.m.store.ReadsCommitted()
+}
+
+// stableEnd returns the content of tree.StableEndFile.
+func (n *partitionNode) stableEnd(ctx context.Context) (content, error) {
+	err := kernel.UntilTerminated(ctx, n.p.AwaitReady)
+	if err == nil {
+		err = kernel.UntilTerminated(ctx, n.p.AwaitTransactions)
+	}
+	if err != nil {
+		return content{}, err
+	}
+	end, err := stableEnd(ctx, n.p)
+	return content{strconv.AppendInt(nil, end, 10), n.p.ModTime()}.line(), err
 }
 
 func (n *partitionNode) lookup(ctx context.Context, name string, k kind, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {

@@ -16,6 +16,7 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/view"
 )
 
 // unreadFile describes the two views of the records that a group hasn't read, in one format.
@@ -42,8 +43,7 @@ func (n *committedNode) enterUnread(ctx context.Context, name string, file unrea
 	if err != nil {
 		return nil, n.m.errno("look up", n.Path(nil), err)
 	}
-	unread := logstore.Everything()
-	unread.From = at.Next
+	unread := view.StableFrom(at.Next)
 	group, _ := tree.Escape(n.group) // it was looked up by this name
 	path := tree.GroupsDir + "/" + group + "/" + p.Name() + "/" + name
 	if name == file.plain {

@@ -29,7 +29,8 @@ func (m *Mount) viewNumber(p Partition, k kind, name string) viewNumber {
 	if p, ok := p.(source.IdentifiedPartition); ok {
 		identity = p.Identity()
 	}
-	return viewNumber{k, fingerprint.OfNames(identity, name, fmt.Sprint(m.store.ReadsCommitted(), m.store.SkipsCorrupt(), format.Version))}
+	// The numbering of the text tells the isolation levels apart. Without the false, all views would get new numbers.
+	return viewNumber{k, fingerprint.OfNames(identity, name, fmt.Sprint(false, m.store.SkipsCorrupt(), format.Version))}
 }
 
 // id returns the identity of the view with a numbering of its text.

@@ -64,7 +64,7 @@ type MirrorOptions struct {
 // else, OpenMirror changes nothing and returns ErrNotMirror or ErrNotLogDir.
 func OpenMirror(dir string, opts MirrorOptions) (*Mirror, error) {
 	s := newStore(Options{
-		Disk: opts.Disk, Log: opts.Log,
+		Disk: opts.Disk, Log: opts.Log, Isolation: ReadUncommitted,
 		IndexMemory: 4 << 20, Config: config.Server{config.CleanerDedupeBuffer: "33554432"},
 	})
 	s.mirror = &Mirror{s: s, opts: opts}

@@ -50,8 +50,13 @@ type Options struct {
 	Compression batch.Codec
 	// Partitioner chooses the partitions of records that are appended to a topic.
 	Partitioner partitioner.Partitioner
-	// Isolation tells whether records of open and aborted transactions can be read.
+	// Isolation tells whether records of open and aborted transactions can be read. By default they can't, and reading ends at
+	// an open transaction. But if no process writes to the log directory, that counts as aborted, and reading goes on.
 	Isolation txn.Isolation
+	// StopsAtOpen ends reading at an open transaction even then. Set it for readers that follow the logs, or commit offsets.
+	StopsAtOpen bool
+	// HasWriter reports whether another process writes to a log directory. Nil means that its lock decides.
+	HasWriter func(dir string) bool
 	// MeasureAtOnce is how many bytes of a log Announce of a view measures to return an exact size. If more
 	// must be measured, it estimates the length of the text. 0 means 64 MiB, which takes less than 100 ms.
 	// If records have schemas, a sixteenth of that is measured.
@@ -74,8 +79,7 @@ type Options struct {
 	// KeyMemory limits the memory for indexes of keys, in bytes. Larger indexes are in temporary files,
 	// in CacheDir if it is set. 0 means 64 MiB.
 	KeyMemory int64
-	// CacheDir is a directory for the text indexes of brokers' logs and, with ReadCommitted, of our own, so
-	// that the next start doesn't need to read all records again. It must be outside the log directories.
-	// If it is empty, nothing is kept.
+	// CacheDir is a directory for the text indexes of brokers' logs, so that the next start doesn't need to read
+	// all records again. It must be outside the log directories. If it is empty, nothing is kept.
 	CacheDir string
 }

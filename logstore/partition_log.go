@@ -26,6 +26,8 @@ type Log interface {
 	// AwaitTransactions waits until the log was read to know which records are committed. It returns at once
 	// if readers get all records.
 	AwaitTransactions(ctx context.Context) error
+	// StableEnd returns the offset up to which a reader may commit.
+	StableEnd() (int64, error)
 	Offline() error
 	Deleted() bool
 	Writable() bool

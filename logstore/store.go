@@ -82,6 +82,9 @@ type Store struct {
 	warming       atomic.Pointer[partition.Progress]
 	sizing        atomic.Pointer[sizing]
 
+	// writers has a writerCheck for each log directory that was asked about.
+	writers sync.Map
+
 	background background
 	tasks      locks.Turn[locks.StoreMeasuring] // held by the task that runs
 	rolled     *rolledLogs
@@ -177,6 +180,8 @@ func newStore(opts Options) *Store {
 	s.views.Refresh, s.views.Background = s.refreshPartition, s.queueTask
 	s.cleaner = clean.New(s.logs, s.opts.Config)
 	s.groups = newGroups(s)
+	s.logs.StopsAtOpen = opts.StopsAtOpen
+	s.logs.HasWriter = s.hasWriter
 	s.logs.BeforeAppend = s.groups.BeforeAppend
 	s.logs.AfterFirstRecord = s.afterFirstRecord
 	return s

@@ -121,7 +121,7 @@ func (p *Partition) partsSince(since time.Time) (parts []logPart, _ error) {
 		}
 		return parts, nil
 	}
-	first, err := p.log.OffsetForTime(since.UnixMilli())
+	first, err := p.log.AnyOffsetForTime(since.UnixMilli())
 	if errors.Is(err, layout.ErrNoRecord) || errors.Is(err, layout.ErrDeleted) {
 		return nil, nil
 	}

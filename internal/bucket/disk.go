@@ -196,9 +196,13 @@ func (d *Disk) ListDirs(name string) ([]disk.Info, error) {
 }
 
 // Locked returns errors.ErrUnsupported for a name in the bucket. Only the age of its status tells whether a mirror runs.
+// But nobody writes to a past state or a copy, even if its status says so.
 func (d *Disk) Locked(name string) (bool, error) {
 	if !d.InBucket(name) {
 		return disk.OS{}.Locked(name)
+	}
+	if _, isCopy := location.OnMachine(d.dir); isCopy || !d.opts.AsOf.IsZero() || d.opts.State != nil {
+		return false, nil
 	}
 	return false, pathError("test the lock of", name, errors.ErrUnsupported)
 }

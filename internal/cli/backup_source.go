@@ -91,8 +91,7 @@ func (s *backupSource) open(ctx context.Context, c *cli.Context) (*backupSource,
 		if err != nil {
 			return nil, hintKey(c, err)
 		}
-		_, isCopy := location.OnMachine(s.dirs[0])
-		return bucketState{Disk: d, isPast: isCopy || !s.options.AsOf.IsZero() || s.options.State != nil}, nil
+		return d, nil
 	})
 	if err != nil {
 		return nil, err
@@ -115,20 +114,6 @@ func (s *backupSource) cacheBytes() int64 {
 		return 0 // the cache warns of that
 	}
 	return min(s.options.CacheBytes, size.Free/4)
-}
-
-// bucketState is a strict.State.
-type bucketState struct {
-	*bucket.Disk
-	isPast bool
-}
-
-// Locked implements disk.FS. Nobody writes to a past state, even if its status says that the mirror runs.
-func (s bucketState) Locked(name string) (bool, error) {
-	if s.isPast {
-		return false, nil
-	}
-	return s.Disk.Locked(name)
 }
 
 // showBuckets returns an error whose text has the paths in buckets as users write them.

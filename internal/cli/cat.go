@@ -155,6 +155,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		store.Log = log
 	}
 	store.Topics = topicsToOpen(c, topics)
+	store.StopsAtOpen = opts.Follow || c.Bool("commit")
 	reading := source.Options{
 		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,
 		OnQuota: out.stderr.warnOfQuota,

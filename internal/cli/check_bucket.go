@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/strict"
 	"klogfs/logstore/check"
@@ -19,7 +20,7 @@ func (s *backupSource) verifyObjects(ctx context.Context, report func(check.Find
 	if !s.IsBucket() {
 		return nil
 	}
-	problems, err := s.Bucket().State().(bucketState).Verify(ctx)
+	problems, err := s.Bucket().State().(*bucket.Disk).Verify(ctx)
 	for _, p := range problems {
 		if p.Warning {
 			s.options.Log.Warn(p.Text)
@@ -39,7 +40,7 @@ func (s *backupSource) warnOfNewerObjects(ctx context.Context, c *cli.Context) e
 	if !s.IsBucket() || !s.options.AsOf.IsZero() {
 		return nil
 	}
-	warning, err := s.Bucket().State().(bucketState).NewerObjects(ctx)
+	warning, err := s.Bucket().State().(*bucket.Disk).NewerObjects(ctx)
 	if warning != "" {
 		warn(c, "%s", warning)
 	}

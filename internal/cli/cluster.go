@@ -17,7 +17,6 @@ import (
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/kafka/tunnel"
 	"klogfs/internal/source/open"
-	"klogfs/logstore"
 	"klogfs/logstore/txn"
 )
 
@@ -168,11 +167,11 @@ func loggedInClient(c *cli.Context, log *slog.Logger) (*clusterClient, error) {
 func clientIsolation(c *cli.Context) (txn.Isolation, error) {
 	client, err := commandClient(c)
 	if err != nil || client == nil {
-		return logstore.ReadUncommitted, err
+		return txn.ReadCommitted, err
 	}
 	committed, err := client.file.ReadsCommitted()
-	if committed {
-		return logstore.ReadCommitted, err
+	if !committed {
+		return txn.ReadUncommitted, err
 	}
-	return logstore.ReadUncommitted, err
+	return txn.ReadCommitted, err
 }

@@ -50,7 +50,7 @@ var sourcePlaceholders = map[string]string{
 // unlistedChoices has the values of the flags whose help texts have no room for all of them.
 var unlistedChoices = map[string]string{
 	"compression": "none|gzip|snappy|lz4|zstd",
-	"isolation":   "read_uncommitted|read_committed",
+	"isolation":   "read_committed|read_uncommitted",
 	"log-level":   "debug|info|warn|error",
 	"log-format":  "text|json",
 	"offset":      "OFFSET|beginning|end",

@@ -59,7 +59,7 @@ func deleteRecordsAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := source.Options{Options: logstore.Options{MustExist: true}}
+	opts := source.Options{Options: logstore.Options{MustExist: true, Isolation: logstore.ReadUncommitted}}
 	return withSource(c, from, opts, func(s source.Source) error {
 		deletions, err := plan(s)
 		if err != nil {

@@ -101,6 +101,10 @@ func groupsAction(c *cli.Context) error {
 	}
 	writes := c.Bool("execute") || c.Bool("delete") || c.Bool("delete-offsets")
 	opts := source.Options{Options: logstore.Options{ReadOnly: !writes, MustExist: true}}
+	opts.StopsAtOpen = true // as the group's consumers do
+	if !c.Bool("long") {    // it reads no records, and the ends are those of Kafka's tool
+		opts.Isolation = logstore.ReadUncommitted
+	}
 	return withSource(c, from, opts, func(s source.Source) error { return inOneLine(action.run(c, s)) })
 }
 

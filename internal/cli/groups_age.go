@@ -8,10 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
-	"klogfs/internal/source/activity"
 	"klogfs/internal/source/glance"
-	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 
@@ -20,7 +19,10 @@ import (
 type groupAge struct {
 	OldestUnreadTimestamp *int64 `json:"oldestUnreadTimestamp"`
 	AgeMs                 *int64 `json:"ageMs"`
-	// cause is the reason if they are unknown.
+	// WaitingOffsets is how much of the lag waits for an open transaction.
+	WaitingOffsets int64 `json:"waitingOffsets"`
+	open           source.OpenTransactions
+	// cause is the reason if the age is unknown.
 	cause error
 	// hasLostRecords is set if older unread records were deleted.
 	hasLostRecords bool
@@ -71,11 +73,7 @@ func printWithAges(c *cli.Context, s source.Source, groups [][]groupOffset) erro
 	for i, log := range all {
 		logs[log.TopicPartition] = &all[i]
 	}
-	endOf, err := newLogEnder(c, s)
-	if err != nil {
-		return err
-	}
-	glance.Each(s, len(rows), func(i int) { rows[i].addAge(c, logs[rows[i].partition()], endOf) })
+	glance.Each(s, len(rows), func(i int) { rows[i].addAge(c, logs[rows[i].partition()]) })
 	if c.Err() != nil {
 		return c.Err()
 	}
@@ -89,10 +87,14 @@ func printWithAges(c *cli.Context, s source.Source, groups [][]groupOffset) erro
 }
 
 func warnOfAges(c *cli.Context, rows []*groupOffset) {
-	var bad, low unknowns
+	var bad, low, waiting unknowns
 	for _, row := range rows {
 		if row.cause != nil {
 			bad.add(row.cause)
+		}
+		if row.WaitingOffsets > 0 {
+			waiting.add(fmt.Errorf("%s: the group %q can't read %s, because a transaction has been open at offset %d%s",
+				row.partition(), row.Group, usertext.Count(row.WaitingOffsets, "offset", "offsets"), row.open.End, row.open.SinceText()))
 		}
 		if row.hasLostRecords {
 			low.add(fmt.Errorf("%s: records were deleted before the group %q has read them, so the age is that of the next one", row.partition(), row.Group))
@@ -100,19 +102,17 @@ func warnOfAges(c *cli.Context, rows []*groupOffset) {
 	}
 	bad.warn(c, "the age is unknown")
 	low.warn(c, "the age is too low")
+	waiting.warn(c, "the lag waits for a transaction")
 }
 
 // addAge completes a row. log is nil if the source lacks the partition.
-func (row *groupOffset) addAge(c *cli.Context, log *source.State, endOf logEnder) {
+func (row *groupOffset) addAge(c *cli.Context, log *source.State) {
 	row.groupAge = new(groupAge)
 	if log == nil {
 		row.cause = fmt.Errorf("the source has no partition %s", row.partition())
 		return
 	}
-	end, start, err := int64(0), int64(0), log.Err
-	if err == nil {
-		end, err = endOf(log)
-	}
+	end, start, err := log.LogEnd, int64(0), log.Err
 	if err == nil {
 		start, err = log.LogStartOffset(c.Context)
 	}
@@ -125,7 +125,14 @@ func (row *groupOffset) addAge(c *cli.Context, log *source.State, endOf logEnder
 		return
 	}
 	offset := *row.CurrentOffset
-	switch ms, err := glance.First(c.Context, *log, offset); {
+	ms, err := glance.First(c.Context, *log, offset)
+	if failed := row.addWaiting(c, *log); failed != nil {
+		err = failed
+	}
+	if errors.Is(err, logstore.ErrNoRecord) && row.WaitingOffsets > 0 && row.open.Since != nil {
+		ms, err = *row.open.Since, nil
+	}
+	switch {
 	case err == nil:
 		row.OldestUnreadTimestamp, row.AgeMs = &ms, new(time.Now().UnixMilli()-ms)
 		row.hasLostRecords = offset < start
@@ -135,31 +142,16 @@ func (row *groupOffset) addAge(c *cli.Context, log *source.State, endOf logEnder
 		row.cause = fmt.Errorf("%s: all that the group %q hasn't read was deleted", row.partition(), row.Group)
 	case offset > end:
 		row.cause = fmt.Errorf("%s: the offset of the group %q is after the end of the log", row.partition(), row.Group)
-	case offset < end && log.End < end:
-		row.cause = fmt.Errorf("%s: the unread records can't be read yet, as in an open transaction", row.partition())
+	case row.WaitingOffsets > 0:
+		row.cause = fmt.Errorf("%s: the open transaction doesn't tell its time", row.partition())
 	default:
 		row.AgeMs = new(int64)
 	}
 }
 
-// A logEnder returns the end that the command shows without --long. In a mount, an open transaction may hide some of the log.
-type logEnder func(*source.State) (int64, error)
-
-// newLogEnder avoids a request for each partition of a cluster.
-func newLogEnder(c *cli.Context, s source.Source) (logEnder, error) {
-	if _, isCluster := s.(*remote.Store); isCluster {
-		return func(log *source.State) (int64, error) { return log.End, nil }, nil
-	}
-	sampled, err := sampleMountedCluster(c, s)
-	return func(log *source.State) (int64, error) {
-		if p, ok := sampled[log.TopicPartition]; ok && p.End != activity.Unknown {
-			return p.End, nil
-		}
-		bounded, err := s.Log(c.Context, log.TopicPartition)
-		if err != nil {
-			return 0, err
-		}
-		_, end, err := bounded.Bounds(c.Context)
-		return end, err
-	}, err
+// addWaiting finds the part of the lag that an open transaction causes.
+func (row *groupOffset) addWaiting(c *cli.Context, log source.State) (err error) {
+	row.open, err = log.OpenTransactions(c.Context, log, log.End)
+	row.WaitingOffsets = max(min(row.open.Waiting, *row.Lag), 0)
+	return err
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/metric"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/serve"
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source/local"
@@ -54,11 +53,11 @@ func (e *mountEndpoint) close() {
 }
 
 // serveClients lets Kafka's clients use a store that is about to be mounted, from when it is mounted until it is closed.
-// Without an endpoint, it only finishes the transactions that an earlier process has left.
+// Without an endpoint, it only finishes the transactions that an earlier process has left: they would hide all later records.
 func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.Logger) error {
 	store, closeStore, mounted := s.Source.(*local.Store), s.close, s.mounted
 	if e == nil {
-		if store.Writable() && txnstate.IsUsed(store.Disk, store.LogDirs()) {
+		if store.Writable() {
 			coordinator := transactions.Start(store.Disk, store.Store, log)
 			s.close = func() error { coordinator.Close(); return closeStore() }
 		}

@@ -27,6 +27,7 @@ import (
 func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, err error) {
 	opts = load.Options{DryRun: c.Bool("dry-run"), AnyCodec: !c.IsSet("compression"), WarnOfRecords: !c.IsSet("format") && !c.Bool("json")}
 	store = logstore.Options{MustExist: true, ReadOnly: opts.DryRun}
+	store.Isolation = logstore.ReadUncommitted // the newest records show how others write, also behind an open transaction
 	if store.Compression, err = batch.ParseCodec(c.String("compression")); err != nil {
 		return opts, store, usage("-z %q is not one of none, gzip, snappy, lz4, zstd", c.String("compression"))
 	}

@@ -24,7 +24,7 @@ import (
 // These flags say how mount, cat and follow read records.
 
 func isolationFlag() cli.Flag {
-	return &cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "`LEVEL`: read_committed hides aborted and open transactions"}
+	return &cli.StringFlag{Name: "isolation", Value: "read_committed", Usage: "`LEVEL`: read_uncommitted also shows aborted and open transactions"}
 }
 
 func onCorruptFlag() cli.Flag {

@@ -19,6 +19,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/daemon"
 	"klogfs/internal/restore"
@@ -44,7 +45,7 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		return err
 	}
 	if opts.Medium.IsBucket() {
-		running.IsDownloading = func() bool { return opts.Medium.Bucket().State().(bucketState).IsBusy() }
+		running.IsDownloading = func() bool { return opts.Medium.Bucket().State().(*bucket.Disk).IsBusy() }
 	}
 	running.ToolArguments = target.toolArguments()
 	client, err := dialCluster(ctx, c, slog.New(slog.NewTextHandler(out, nil)))

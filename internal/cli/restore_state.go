@@ -40,7 +40,7 @@ func checkNewestState(ctx context.Context, c *cli.Context, from *backupSource, o
 	if !from.IsBucket() || c.IsSet("as-of") {
 		return nil
 	}
-	d := from.Bucket().State().(bucketState)
+	d := from.Bucket().State().(*bucket.Disk)
 	err := d.CheckNotDeleted(ctx)
 	if err == nil {
 		return from.warnOfNewerObjects(ctx, c)

@@ -107,7 +107,7 @@ func (t *measuredTopic) addRecords(c *cli.Context, log source.State) {
 		start, err = log.LogStartOffset(c.Context)
 	}
 	t.lacksRecords = t.lacksRecords || err != nil
-	t.Records = sum(t.Records, max(log.End-start, 0), t.lacksRecords)
+	t.Records = sum(t.Records, max(log.LogEnd-start, 0), t.lacksRecords)
 }
 
 func (t *measuredTopic) addNewest(ms int64, cause error, bad *unknowns) {

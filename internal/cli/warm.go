@@ -48,7 +48,7 @@ mount instead, so that ls shows their exact sizes. STORE is a mount point or log
 			group("Measure",
 				boolFlag("sizes", "measure all files, so that their sizes are exact"),
 				&cli.StringFlag{Name: "cache-dir", Usage: "keep the sizes in `DIR`, for a later mount"},
-				&cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "`LEVEL`: measure for a mount with this --isolation"},
+				&cli.StringFlag{Name: "isolation", Value: "read_committed", Usage: "`LEVEL`: measure for a mount with this --isolation"},
 			),
 			schemaFlags(), storeFlags()),
 	}

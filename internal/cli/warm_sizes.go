@@ -39,9 +39,6 @@ func warmSizes(ctx context.Context, c *cli.Context, from open.Address) error {
 		return usage("--isolation: %v", err)
 	}
 	cache := c.String("cache-dir")
-	if cache == "" && isolation == txn.ReadCommitted {
-		return usage("--cache-dir is missing: with --isolation read_committed, klogfs keeps the sizes only there, for a mount with the same flags")
-	}
 	report := func(err error) { fmt.Fprintf(c.App.ErrWriter, "klogfs: %s\n", plainText(err)) }
 	schemas, err := newRegistry(c, registry.Options{Log: slog.New(warnings{report: report})})
 	if err != nil {
@@ -58,9 +55,12 @@ func warmSizes(ctx context.Context, c *cli.Context, from open.Address) error {
 	if dirs, ok := s.(*local.Store); ok {
 		where, save = "the next mount", dirs.SaveSizes
 		if cache != "" {
-			where = fmt.Sprintf("a mount with --cache-dir %s --isolation %s", usertext.ShellPath(cache), isolation)
+			where = "a mount with --cache-dir " + usertext.ShellPath(cache)
 		} else if !dirs.Writable() {
 			return errors.Join(usage("--cache-dir is missing: klogfs can't keep the sizes in a directory that it only reads"), s.Close())
+		}
+		if isolation == txn.ReadUncommitted {
+			where += " with --isolation read_uncommitted"
 		}
 	}
 	return errors.Join(measure(ctx, c, s, save, where), s.Close())

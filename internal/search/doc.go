@@ -16,7 +16,8 @@
 //	latest.go   finds the newest record of each key; latest_table.go has the keys, and offset_set.go the result;
 //	            latest_split.go warns of keys in several partitions
 //	tail.go     finds where the last records begin; tail_reader.go reads one partition backwards;
-//	            tail_check.go warns of a newer record before them
+//	            tail_check.go fails for a newer record before them
+//	transactions.go reports what open transactions keep from the search
 //	failures.go counts the records of which nobody knows whether they match
 //
 // A search first notes where each log ends, and reads up to there. To follow the topics, it does the same again for

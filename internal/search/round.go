@@ -75,6 +75,21 @@ func (s *Search) round(ctx context.Context, parts []source.State) error {
 	if s.opts.Group != nil {
 		s.reportGroup(parts)
 	}
+	if s.follows && !s.isFirstRound { // a busy topic nearly always has an open transaction
+		return s.printRound(ctx, parts, spans)
+	}
+	from := make([]int64, len(parts))
+	for i, p := range parts {
+		from[i] = s.positions[positionKey{p.TopicPartition, p.TopicID}].next
+	}
+	if err := s.printRound(ctx, parts, spans); err != nil {
+		return err
+	}
+	return s.reportOpen(ctx, parts, from)
+}
+
+// printRound prints the selected records of the spans, whose positions are known.
+func (s *Search) printRound(ctx context.Context, parts []source.State, spans []span) error {
 	if s.tracker() != nil {
 		return s.printTracked(ctx, parts, withoutEmpty(spans))
 	}

@@ -220,7 +220,11 @@ func (s *Search) checkClock() {
 
 // lookAgain returns the partitions for a later round.
 func (s *Search) lookAgain(ctx context.Context) ([]source.State, error) {
-	if s.checkClock(); !s.follows {
+	s.checkClock()
+	if lazy, ok := s.watcher.Watcher.(interface{ SkipLogEnds(bool) }); ok {
+		lazy.SkipLogEnds(s.follows)
+	}
+	if !s.follows {
 		return s.awaitPartitions(ctx)
 	}
 	parts, err := s.watcher.Logs(ctx)

@@ -20,6 +20,12 @@ func (s *Search) printTail(ctx context.Context, spans []span) error {
 	if err != nil {
 		return err
 	}
+	switch isLower, err := s.lowerEnds(ctx, spans); {
+	case err != nil:
+		return err
+	case isLower: // some of the records can't be read yet
+		return s.printTail(ctx, spans)
+	}
 	missed := s.checkTail(ctx, readers)
 	for _, b := range readers {
 		b.narrow()

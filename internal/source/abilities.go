@@ -126,6 +126,8 @@ type StoredPartition interface {
 	SegmentCount() int
 	Bytes() int64
 	CorruptBatches() int
+	// StableEnd returns the end of what can be read without passing an open transaction.
+	StableEnd() (int64, error)
 	// ResidentBytes returns how much of the log is in the page cache, false if unknown.
 	ResidentBytes() (int64, bool)
 }

@@ -36,6 +36,8 @@ type State struct {
 	// End is the end of what can be read. Err is the reason if there may be records after it that can't.
 	End int64
 	Err error
+	// LogEnd is above End if records wait for an open transaction.
+	LogEnd int64
 	// Truncation is the last truncation of the log, or nil if the source doesn't tell them.
 	Truncation *partition.Truncation
 }
@@ -52,6 +54,27 @@ type Reader interface {
 	// ReadAhead says that the next calls of Read will want size bytes, from where the last one has ended. A cluster may fetch
 	// them together, and keep them until the context ends. ReadAhead doesn't wait, and holds only up to the next Read.
 	ReadAhead(ctx context.Context, size int)
+	// OpenTransactions tells what open transactions have kept from a reader of a State, from an offset on. Call it after reading:
+	// a log may find a transaction only when a reader meets it, and then ends there. It returns an error if one that was left
+	// out is committed now.
+	OpenTransactions(ctx context.Context, of State, from int64) (OpenTransactions, error)
+}
+
+// OpenTransactions is what readers of committed records don't get because of open transactions.
+type OpenTransactions struct {
+	// Waiting offsets come after the offset End. Since is the timestamp there in milliseconds since 1970, or nil.
+	End, Waiting int64
+	Since        *int64
+	// LeftOut is how many records count as aborted, because nobody writes to the log.
+	LeftOut int64
+}
+
+// SinceText returns " since" and the time, or "" if that is unknown.
+func (o OpenTransactions) SinceText() string {
+	if o.Since == nil {
+		return ""
+	}
+	return " since " + time.UnixMilli(*o.Since).UTC().Format(time.RFC3339)
 }
 
 // OneBatch is a size for Reader.Read, if the first batch is enough and many logs are read at the same time.

@@ -10,8 +10,9 @@ import (
 // WholeTopics is what a mount needs to show all partitions of a topic as one text. Its functions are safe for concurrent use.
 type WholeTopics struct {
 	// Bounds returns the logs that a topic has now, sorted by number, or an error if one of them can't be read. Unless isOpening is
-	// set, it may show a new partition or log start offset a little later, and may leave out Bytes.
-	Bounds func(ctx context.Context, topic string, isOpening bool) ([]Bounds, error)
+	// set, it may show a new partition or log start offset a little later, and may leave out Bytes. The ends are for a
+	// reader of some records.
+	Bounds func(ctx context.Context, topic string, only logstore.Selection, isOpening bool) ([]Bounds, error)
 	// NewReader returns a reader that has fetched nothing yet. It asks no cluster. caches tells whether it adds to the cache.
 	NewReader func(p Partition, caches bool) Reader
 	// Offsets returns a range of offsets with all records that the partition's own text has for a selection of times.
@@ -31,4 +32,6 @@ type Bounds struct {
 	Bytes int64
 	// Truncation is the last one of the log.
 	Truncation *partition.Truncation
+	// MayPass is set if End may be beyond an open transaction.
+	MayPass bool
 }

@@ -15,8 +15,8 @@ type Position struct {
 	// Next is the next offset that the group will read: the committed offset, or the log start
 	// offset if there is none or if the records below it were deleted.
 	Next int64
-	// Lag is the number of offsets from the committed one up to the end of what can be read. As in
-	// Kafka, it includes deleted records. If nothing is committed, it counts from Next.
+	// Lag is the number of offsets from the committed one up to the end of the log. As in Kafka, it includes
+	// deleted records, and those behind an open transaction. If nothing is committed, it counts from Next.
 	Lag int64
 }
 
@@ -34,11 +34,10 @@ func (g *Groups) position(group string, p *partition.Log) (Position, error) {
 	if err != nil && !errors.Is(err, ErrUnknownGroup) || errors.Is(err, ErrNotConsumerGroup) {
 		return Position{}, err
 	}
-	end, err := p.ReadableEnd()
-	return PositionIn(p.TopicPartition(), all, p.LogStartOffset(), end), err
+	return PositionIn(p.TopicPartition(), all, p.LogStartOffset(), p.EndOffset()), p.CheckOpen()
 }
 
-// PositionIn returns the position of a group with some commits in a partition that can be read from start up to end.
+// PositionIn returns the position of a group with some commits in a partition whose log goes from start up to end.
 func PositionIn(tp layout.TopicPartition, commits map[layout.TopicPartition]Committed, start, end int64) Position {
 	c, known := commits[tp]
 	at := Position{Committed: c, Known: known, Next: min(max(c.Offset, start), end)}

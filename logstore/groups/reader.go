@@ -30,8 +30,8 @@ type Reader struct {
 type Subscription interface {
 	// Writable reports whether offsets can be committed.
 	Writable() bool
-	// ReadableEnd returns an offset below which the next read of the partition gets all records.
-	ReadableEnd() (int64, error)
+	// StableEnd returns an offset below which the next read of the partition gets all records.
+	StableEnd() (int64, error)
 	// Advance commits an offset, unless another commit was made since the group was at a position. It returns the
 	// position after its commit, or else the one that it was given.
 	Advance(ctx context.Context, from Position, to int64) (Position, error)
@@ -48,7 +48,7 @@ func (g *Groups) Open(group string, p *view.Views, f format.Format) (*Reader, er
 	if err != nil {
 		return nil, err
 	}
-	return NewReader(subscription{p.Log, g, group}, at, textfile.Open(p.Select(f, view.From(at.Next)))), nil
+	return NewReader(subscription{p.Log, g, group}, at, textfile.Open(p.Select(f, view.StableFrom(at.Next)))), nil
 }
 
 // Position returns the position of the group when the reader was opened, or after its last commit.
@@ -75,7 +75,7 @@ func (r *Reader) ReadPages(ctx context.Context, pos int64, size int) (*view.Byte
 
 // note calls read, and notes how far the group has got.
 func (r *Reader) note(pos int64, size int, read func() (*view.Bytes, error)) (*view.Bytes, error) {
-	end, err := r.of.ReadableEnd() // before the read, whose text has all records below this offset
+	end, err := r.of.StableEnd() // before the read, whose text has all records below this offset
 	if err != nil {
 		return nil, err
 	}

@@ -15,12 +15,15 @@ import (
 	"klogfs/logstore/locks"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/record"
+	"klogfs/logstore/txn"
 )
 
 // Index has the offset of the newest record of each key of a partition, except for keys that a
 // tombstone has deleted. Compaction doesn't change offsets, so the index stays valid. Like the
 // cleaner, it identifies a key by a hash, which has 64 bits here. If two keys ever had the same
 // hash, the older one would not be found.
+//
+// The index doesn't stop at an open transaction. Otherwise a program that has written a key would read an older value.
 type Index struct {
 	log   *partition.Log
 	seed  maphash.Seed
@@ -33,11 +36,13 @@ type Index struct {
 	mu             locks.Mutex[locks.KeyIndexMu]
 	table          table
 	timesShortened int64 // how often the log had lost records at its end when it was read
+	// open has the first offset that was skipped of each open transaction, by its producer.
+	open map[int64]int64
 }
 
 // New returns the index of a log. Call Follow to keep it up to date.
 func New(log *partition.Log, budget *Budget) *Index {
-	return &Index{log: log, seed: maphash.MakeSeed(), ready: make(chan struct{}), building: budget.building, table: table{budget: budget}}
+	return &Index{log: log, seed: maphash.MakeSeed(), ready: make(chan struct{}), building: budget.building, table: table{budget: budget}, open: map[int64]int64{}}
 }
 
 // Follow reads new records every second, so that Find has little to do. It returns when the
@@ -101,15 +106,18 @@ func (x *Index) close() {
 // readLocked is like read, but the caller must hold mu.
 func (x *Index) readLocked() error {
 	shortened := x.log.TimesShortened() // first, because a broker may truncate its log meanwhile
-	end, err := x.log.ReadableEnd()
-	if err != nil {
+	if err := x.log.CheckOpen(); err != nil {
 		return err
 	}
+	end := x.log.EndOffset()
 	if end < x.next.Load() || shortened != x.timesShortened || x.table.failed() {
 		x.reset()
 		x.timesShortened = shortened
 	}
-	c := partition.Cursor{Log: x.log, Offset: max(x.next.Load(), x.log.LogStartOffset()), End: end}
+	if err := x.rewindToCommitted(); err != nil {
+		return err
+	}
+	c := partition.Cursor{Log: x.log, Offset: max(x.next.Load(), x.log.LogStartOffset()), End: end, Undecided: x.noteOpen}
 	defer c.Close()
 	var failed error
 	for c.Next(func(r *batch.Record) { failed = errors.Join(failed, x.add(r)) }) {
@@ -129,9 +137,40 @@ func (x *Index) readLocked() error {
 	return c.Err
 }
 
+func (x *Index) noteOpen(h *batch.Header) {
+	if _, isKnown := x.open[h.ProducerID]; !isKnown {
+		x.open[h.ProducerID] = h.BaseOffset
+	}
+}
+
+// rewindToCommitted lets the next read begin with the skipped transactions that are committed now. It reads the later records
+// again, because they are newer. The caller must hold mu.
+func (x *Index) rewindToCommitted() error {
+	if len(x.open) == 0 {
+		return nil
+	}
+	if _, err := x.log.LastStableOffset(); err != nil { // reads the new markers of a broker's log
+		return err
+	}
+	for producer, first := range x.open {
+		outcome, err := x.log.Txns.OutcomeAt(producer, first)
+		if err != nil && !batch.IsCorruption(err) {
+			return err
+		}
+		if outcome == txn.Committed {
+			x.next.Store(min(x.next.Load(), first))
+		}
+		if outcome != txn.Undecided {
+			delete(x.open, producer)
+		}
+	}
+	return nil
+}
+
 // reset empties the index, so that the log is read again from its start. The caller must hold mu.
 func (x *Index) reset() {
 	x.table.close()
+	clear(x.open)
 	x.next.Store(0)
 	x.count.Store(0)
 }
@@ -182,7 +221,7 @@ func (x *Index) Find(key []byte) (record.Location, error) {
 		return record.Location{}, err
 	}
 	return partition.Retry(x.log, func() (record.Location, error) {
-		l, err := x.log.Locate(offset)
+		l, err := x.log.LocateDecided(offset)
 		if err != nil {
 			return l, err
 		}

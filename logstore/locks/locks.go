@@ -78,6 +78,8 @@ type (
 	TextMeasuring [75]struct{}
 	// TextSampling is held while some batches are decoded to estimate the length of a log's text.
 	TextSampling [75]struct{}
+	// PartitionPassing is held while the open transactions that readers pass are changed.
+	PartitionPassing [78]struct{}
 	// TransactionsMu is held while a log is read for its transactions.
 	TransactionsMu [80]struct{}
 	// SegmentMu guards the indexes of an active segment.

@@ -53,7 +53,8 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
 	return func(yield func(*batch.Records, error) bool) {
 		var damage []error
-		c := Cursor{Log: p, Offset: from, End: to, Damaged: func(err error) { damage = append(damage, err) }}
+		c := p.NewCursor(from, to)
+		c.Damaged = func(err error) { damage = append(damage, err) }
 		c.passedBelow = func() {
 			if damageIsBelow(c.w, c.Offset) {
 				damage = damage[:0]

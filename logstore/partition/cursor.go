@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"sort"
 
 	"klogfs/batch"
@@ -18,21 +19,31 @@ type Cursor struct {
 	Context context.Context
 	// The cursor has visited all records below Offset. It stops at End.
 	Offset, End int64
-	// Set Committed to skip the records of aborted transactions at any isolation level.
+	// Set Committed to skip the records of aborted transactions. Only NewCursor obeys the isolation level.
 	Committed bool
 	// Open has the first offsets of open transactions by producer. The cursor skips their records.
 	Open map[int64]int64
 	// Pending, if not nil, is called with these records and their producer, in place of the function of Next.
 	Pending func(producer int64, r *batch.Record)
+	// Undecided, if not nil, makes the cursor go on behind open transactions with the records that readers will get. It is
+	// called for each batch of an open one.
+	Undecided func(*batch.Header)
 	// Damaged, if not nil, is called with the error for each batch that can't be read.
 	Damaged func(error)
 	// Err is the error that stopped the cursor before End.
 	Err error
 
+	// isolated is set by NewCursor.
+	isolated bool
 	// passedBelow, if not nil, is called for each batch that seems to be below Offset.
 	passedBelow func()
 	w           *segment.Walker
 	retries     Retries
+}
+
+// NewCursor returns a cursor over the records that readers get. End must not be above the ReadableEnd, and falls with it.
+func (p *Log) NewCursor(from, end int64) Cursor {
+	return Cursor{Log: p, Offset: from, End: end, isolated: true}
 }
 
 // Close releases the files of the cursor.
@@ -101,10 +112,7 @@ func (c *Cursor) skipBatch() {
 
 // shows reports whether the current batch has records for readers. If not, it passes the batch.
 func (c *Cursor) shows(h *batch.Header) bool {
-	hidden, err := c.Log.HiddenIn(c.w.Segment, h)
-	if c.Committed && !hidden {
-		hidden, err = c.Log.abortedIn(c.w.Segment, h)
-	}
+	hidden, err := c.hides(h)
 	if c.Pending == nil && c.isOpen(h) {
 		hidden = true
 	}
@@ -124,6 +132,25 @@ func (c *Cursor) shows(h *batch.Header) bool {
 		c.passBatch()
 	}
 	return !hidden
+}
+
+func (c *Cursor) hides(h *batch.Header) (bool, error) {
+	switch {
+	case h.Attributes.Control():
+		return true, nil
+	case c.isolated:
+		return c.Log.hides(c.w.Segment, h)
+	case c.Undecided != nil:
+		hidden, err := c.Log.HiddenIn(c.w.Segment, h)
+		if errors.Is(err, errUndecided) {
+			c.Undecided(h)
+			return true, nil
+		}
+		return hidden, err
+	case c.Committed:
+		return c.Log.abortedIn(c.w.Segment, h)
+	}
+	return false, nil
 }
 
 func (c *Cursor) isOpen(h *batch.Header) bool {
@@ -225,6 +252,10 @@ func (c *Cursor) closeSegment() {
 func (c *Cursor) fail(err error) {
 	if !c.retries.Again(c.Log, err) {
 		c.Err = err
+	} else if errors.Is(err, errUndecided) {
+		var end int64
+		end, c.Err = c.Log.ReadableEnd()
+		c.End = min(c.End, end)
 	}
 }
 
@@ -236,9 +267,9 @@ const mostRetries = 100
 // Readers set it to 0 when they succeed.
 type Retries int
 
-// Again reports whether a reader should retry after an error, in the segments that the log has now.
+// Again reports whether a reader should retry after an error, with the segments and the end that the log has now.
 func (r *Retries) Again(p *Log, err error) bool {
-	if !p.Replaced(err) {
+	if !errors.Is(err, errUndecided) && !p.Replaced(err) {
 		return false
 	}
 	*r++

@@ -17,6 +17,10 @@ type Env struct {
 	Log      *slog.Logger
 	// Isolation determines which records of transactions can be read.
 	Isolation txn.Isolation
+	// StopsAtOpen makes all readers stop at an open transaction, as those of StableEnd do.
+	StopsAtOpen bool
+	// HasWriter reports whether another process writes to a log directory, so that its open transactions may still end.
+	HasWriter func(*logdir.Dir) bool
 	// Expiration is producer.id.expiration.ms.
 	Expiration int64
 	// Topic returns the metadata of a topic, and false if there is none.

@@ -3,6 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"sort"
 
@@ -27,8 +28,7 @@ func (p *Log) StableOffset() (int64, error) {
 	return p.Txns.StableOffset()
 }
 
-// LastStableOffset is like StableOffset, but for readers of committed records: when it returns,
-// Txns.Hides knows all batches below the offset.
+// LastStableOffset is like StableOffset, but when it returns, Txns knows the outcome of all batches below the offset.
 func (p *Log) LastStableOffset() (int64, error) {
 	return Retry(p, func() (int64, error) {
 		stable, err := p.StableOffset()
@@ -39,22 +39,107 @@ func (p *Log) LastStableOffset() (int64, error) {
 	})
 }
 
-// ReadableEnd returns the end of the records that can be read: the last stable offset if readers get
-// only committed records, else the end of the log.
-func (p *Log) ReadableEnd() (int64, error) {
+// ReadableEnd returns the end of the records that can be read. For readers of committed records, that is the last
+// stable offset, unless they pass the open transactions: see Passed.
+//
+// Finding the last stable offset of another process's log means reading its last segment. If that is long, and the log shows
+// no sign of transactions, ReadableEnd returns the end of the log. It falls when a reader meets an open transaction.
+func (p *Log) ReadableEnd() (int64, error) { return p.EndFor(false) }
+
+// StableEnd is like ReadableEnd, but is never beyond an open transaction. It is for readers that can't go back.
+func (p *Log) StableEnd() (int64, error) { return p.EndFor(true) }
+
+// EndFor returns the StableEnd, or else the ReadableEnd.
+func (p *Log) EndFor(stable bool) (int64, error) {
 	if err := p.CheckOpen(); err != nil {
 		return 0, err
 	}
 	if !p.ReadsCommitted() {
 		return p.EndOffset(), nil
 	}
-	return p.LastStableOffset()
+	end, err := Retry(p, func() (int64, error) { return p.decidedEnd(stable) })
+	return min(max(end, p.LogStartOffset()), p.EndOffset()), err
 }
 
-// AwaitTransactions reads what readers of committed records must know of a broker's log. The other methods
+// decidedEnd is like EndFor for readers of committed records, but may be below the log start offset.
+func (p *Log) decidedEnd(stable bool) (int64, error) {
+	end := p.EndOffset()
+	if !stable && p.assumesPlain() {
+		return end, nil
+	}
+	open, err := p.Txns.FirstOpen()
+	if err == nil && p.Txns.InUse() {
+		err = p.Txns.Refresh()
+	}
+	if err != nil || stable || p.Env.Own || p.Shared.StopsAtOpen {
+		return open, err
+	}
+	return p.passOpen(open, end)
+}
+
+// assumesPlain reports whether ReadableEnd doesn't look for open transactions.
+func (p *Log) assumesPlain() bool {
+	const oneRead = 128 << 10
+	return !p.Env.Own && !p.Shared.StopsAtOpen && !p.Txns.InUse() && p.Txns.IsStableBehind(oneRead)
+}
+
+// mayFall reports whether the ReadableEnd falls if a reader meets an open transaction.
+func (p *Log) mayFall() bool {
+	return p.ReadsCommitted() && p.assumesPlain() && p.Shared.HasWriter(p.Dir)
+}
+
+// MayPass reports whether there may be a Passed transaction below the ReadableEnd.
+func (p *Log) MayPass() bool { return p.HasPassed() || p.ReadsCommitted() && p.assumesPlain() }
+
+// plainRange is some offsets without a batch of a transaction, until the log is shortened again.
+type plainRange struct{ from, to, shortened int64 }
+
+// ReadableEndAfter is like ReadableEnd, but no reader of the offsets from one up to another will make it fall. It is for
+// callers that read parts of the log side by side.
+func (p *Log) ReadableEndAfter(from, to int64) (int64, error) {
+	if !p.mayFall() {
+		return p.ReadableEnd()
+	}
+	plain := plainRange{from, from, p.TimesShortened()}
+	if known := p.plain.Load(); known != nil && known.shortened == plain.shortened && known.from <= from && from <= known.to {
+		plain = *known
+	}
+	c := p.NewCursor(plain.to, min(to, p.EndOffset()))
+	for c.nextBatch() && !p.Txns.InUse() {
+		c.passBatch()
+	}
+	c.Close()
+	if c.Err != nil {
+		return 0, c.Err
+	}
+	plain.to = max(plain.to, c.End)
+	p.plain.Store(&plain)
+	return p.ReadableEnd()
+}
+
+// ReadableEndSince is like ReadableEndAfter, for the records from a time on. It returns at most an end that was readable before.
+func (p *Log) ReadableEndSince(timestamp, end int64) (int64, error) {
+	from := p.LogStartOffset()
+	if timestamp >= 0 && p.mayFall() {
+		found, err := p.AnyOffsetForTime(timestamp)
+		if errors.Is(err, layout.ErrNoRecord) {
+			return end, nil
+		}
+		from = max(from, found.Offset) // the reader gets other errors
+	}
+	now, err := p.ReadableEndAfter(from, end)
+	return min(now, end), err
+}
+
+// IsBehind reports whether readers must read more than some bytes of the log to know which records are committed.
+func (p *Log) IsBehind(bytes int64) bool {
+	return p.ReadsCommitted() && p.Txns.InUse() && p.Txns.IsBehind(bytes)
+}
+
+// AwaitTransactions reads what readers of committed records must know of a log with transactions. The other methods
 // then have little to read. Unlike these, it can be canceled.
 func (p *Log) AwaitTransactions(ctx context.Context) error {
-	if !p.ReadsCommitted() || !p.Txns.IsBehind(0) {
+	if !p.IsBehind(0) {
 		return nil
 	}
 	done := p.reading.DoChan("", func() (any, error) { return p.LastStableOffset() })
@@ -66,39 +151,71 @@ func (p *Log) AwaitTransactions(ctx context.Context) error {
 	}
 }
 
-// Lag returns the number of offsets from an offset up to the readable end.
+// TimestampAt returns the timestamp of the first batch from an offset on, whatever became of its transaction, or nil if that is unknown.
+func (p *Log) TimestampAt(offset int64) *int64 {
+	c := Cursor{Log: p, Offset: offset, End: p.EndOffset()}
+	defer c.Close()
+	if !c.nextBatch() || c.w.Header.MaxTimestamp < 0 {
+		return nil
+	}
+	return new(c.w.Header.MaxTimestamp)
+}
+
+// Lag returns the number of offsets from an offset up to the end of the log.
 func (p *Log) Lag(offset int64) (int64, error) {
 	if err := errors.Join(p.AwaitReady(context.Background()), p.Refresh()); err != nil {
 		return 0, err
 	}
-	end, err := p.ReadableEnd()
-	return max(0, end-offset), err
+	return max(0, p.EndOffset()-offset), nil
 }
 
-// Hidden reports whether a batch below the readable end has no records for readers, because it is a
-// control batch or part of an aborted transaction. If damage hides how the transaction ended,
-// Hidden returns true and an error.
+// errUndecided is returned for a batch of an open transaction. The reader must ask for the ReadableEnd again.
+var errUndecided = errors.New("the transaction is open")
+
+// Hidden reports whether a batch below the readable end has no records for readers, because it is a control batch or
+// part of an aborted transaction. The caller must first ask for Passed. If damage hides how the transaction ended, or the
+// reader must begin again, Hidden returns true and an error.
 func (p *Log) Hidden(h *batch.Header) (bool, error) {
 	if !p.ReadsCommitted() || h.Attributes.Control() {
 		return h.Attributes.Control(), nil
 	}
-	return p.Txns.Hides(h)
-}
-
-// HiddenIn is like Hidden, for a batch from a segment. It returns true and ErrDeleted if the reader must begin again.
-func (p *Log) HiddenIn(s *segment.Segment, h *batch.Header) (bool, error) {
-	if !p.ReadsCommitted() || h.Attributes.Control() {
-		return h.Attributes.Control(), nil
+	outcome, err := p.Txns.Outcome(h)
+	if outcome == txn.Undecided {
+		err = fmt.Errorf("offset %d of %s: %w", h.BaseOffset, p.Name(), errUndecided)
 	}
-	return p.abortedIn(s, h)
+	return outcome != txn.Committed, err
 }
 
-// abortedIn is like Txns.Hides. The log forgets the transactions of segments that have left it, but a reader may still have
-// their batches. For those, abortedIn returns true and ErrDeleted.
-func (p *Log) abortedIn(s *segment.Segment, h *batch.Header) (bool, error) {
-	hidden, err := p.Txns.Hides(h)
-	if hidden || !h.Attributes.Transactional() {
+// HiddenIn is like Hidden, for a batch from a segment.
+func (p *Log) HiddenIn(s *segment.Segment, h *batch.Header) (bool, error) {
+	hidden, err := p.Hidden(h)
+	if hidden || !p.ReadsCommitted() {
 		return hidden, err
+	}
+	return p.isForgotten(s, h)
+}
+
+// hides is like HiddenIn, for a reader that keeps no positions.
+func (p *Log) hides(s *segment.Segment, h *batch.Header) (bool, error) {
+	if p.Passed(h) != nil {
+		return true, nil
+	}
+	return p.HiddenIn(s, h)
+}
+
+// abortedIn is like Txns.Hides, for a batch from a segment.
+func (p *Log) abortedIn(s *segment.Segment, h *batch.Header) (bool, error) {
+	if hidden, err := p.Txns.Hides(h); hidden {
+		return true, err
+	}
+	return p.isForgotten(s, h)
+}
+
+// isForgotten returns true and ErrDeleted for the batch of a transaction if its segment has left the log. A reader may
+// still have the batch, but the log has forgotten the transaction.
+func (p *Log) isForgotten(s *segment.Segment, h *batch.Header) (bool, error) {
+	if !h.Attributes.Transactional() {
+		return false, nil
 	}
 	live := p.LiveSegments()
 	i := sort.Search(len(live), func(i int) bool { return live[i].Base >= s.Base })
@@ -108,30 +225,26 @@ func (p *Log) abortedIn(s *segment.Segment, h *batch.Header) (bool, error) {
 	return false, nil
 }
 
-// DecidedStart returns the log start offset, or where the first open transaction began if that is
-// lower. A reader of committed records can't tell yet which records from there on will have text.
-func (p *Log) DecidedStart() (int64, error) {
+// DecidedStart returns the log start offset, or where the first open transaction began if that is lower. A reader of
+// committed records can't tell yet which records from there on will have text. stable is as for EndFor.
+func (p *Log) DecidedStart(stable bool) (int64, error) {
 	start := p.LogStartOffset()
 	if !p.ReadsCommitted() {
 		return start, nil
 	}
-	open, err := p.Txns.FirstOpen()
-	return min(start, open), err
+	end, err := p.decidedEnd(stable)
+	return min(start, end), err
 }
 
-// ReadableSize returns how many bytes of a segment have records whose text is known: all, or for
-// readers of committed records those before the first open transaction.
-func (p *Log) ReadableSize(s *segment.Segment) (int64, error) {
+// ReadableSize returns how many bytes of a segment are below EndFor.
+func (p *Log) ReadableSize(s *segment.Segment, stable bool) (int64, error) {
 	if !p.ReadsCommitted() {
 		return s.Size(), nil
 	}
 	if err := p.CheckOpen(); err != nil {
 		return 0, err
 	}
-	end, err := p.Txns.FirstOpen()
-	if err == nil {
-		err = p.Txns.Refresh()
-	}
+	end, err := p.decidedEnd(stable)
 	if err != nil {
 		return 0, err
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"slices"
+	"strings"
 
 	"klogfs/batch"
 	"klogfs/internal/logstore/manifest"
@@ -30,6 +32,9 @@ func (p *Log) load() error {
 	}
 	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(files, isTxnIndex) {
+		p.Txns.NoteIndex()
 	}
 	var epochErr error
 	if p.Env.Own {
@@ -79,6 +84,10 @@ func (p *Log) load() error {
 	}
 	p.restoreMetadata()
 	return p.startEpoch(epochErr)
+}
+
+func isTxnIndex(file disk.Info) bool {
+	return file.Size > 0 && strings.HasSuffix(file.Name, layout.SuffixTxn)
 }
 
 // retireManifests must be called before a copy of raw/ changes. An incomplete copy opens, too, because it may be the only one.

@@ -44,10 +44,13 @@ type Log struct {
 	syncing
 	summarizing
 	deferred
+	passing
 	source source // how far a broker's log has been read
 	Txns   txn.Transactions
 	// reading lets all callers of AwaitTransactions wait for the same reader.
 	reading singleflight.Group
+	// plain has the offsets in which ReadableEndAfter has found no transaction.
+	plain atomic.Pointer[plainRange]
 
 	// offlineCause is the reason if the log can't be written, or a broker's can't be read.
 	offlineCause atomic.Pointer[error]

@@ -15,7 +15,18 @@ import (
 // offset: it is below the log start offset, at or after the end, compacted away, or that of a
 // control record. It returns a *batch.CorruptionError if the batch with that offset is damaged.
 func (p *Log) Locate(offset int64) (record.Location, error) {
-	return Retry(p, func() (record.Location, error) { return p.locate(offset) })
+	return Retry(p, func() (record.Location, error) {
+		end, err := p.ReadableEnd()
+		if err != nil {
+			return record.Location{}, err
+		}
+		return p.locate(offset, end)
+	})
+}
+
+// LocateDecided is like Locate, for a record that may be behind an open transaction, but isn't a part of one.
+func (p *Log) LocateDecided(offset int64) (record.Location, error) {
+	return Retry(p, func() (record.Location, error) { return p.locate(offset, p.EndOffset()) })
 }
 
 // Replaced reports whether an error means that a segment was deleted or replaced while it was read,
@@ -25,11 +36,7 @@ func (p *Log) Replaced(err error) bool {
 	return errors.Is(err, layout.ErrDeleted) && p.relist() == nil && !p.Deleted()
 }
 
-func (p *Log) locate(offset int64) (record.Location, error) {
-	end, err := p.ReadableEnd()
-	if err != nil {
-		return record.Location{}, err
-	}
+func (p *Log) locate(offset, end int64) (record.Location, error) {
 	if err := p.LostAt(offset); err != nil {
 		return record.Location{}, err
 	}
@@ -121,7 +128,7 @@ func (p *Log) locateAt(s *segment.Segment, pos int64, h *batch.Header, offset in
 	if err := s.ReadBatch(d, pos, h.Size()); err != nil {
 		return record.Location{}, err
 	}
-	hidden, err := p.HiddenIn(s, h)
+	hidden, err := p.hides(s, h)
 	if err != nil {
 		return record.Location{}, err
 	}

@@ -33,7 +33,7 @@ func (p *Log) findEnd(find func(start, end int64) (record.Location, error)) (rec
 }
 
 func (p *Log) earliest(start, end int64) (record.Location, error) {
-	c := Cursor{Log: p, Offset: start, End: end}
+	c := p.NewCursor(start, end)
 	defer c.Close()
 	var first *record.Location
 	c.Next(func(r *batch.Record) {
@@ -51,7 +51,7 @@ func (p *Log) latest(start, end int64) (record.Location, error) {
 	for span := int64(1); ; span *= 16 {
 		from, whole := newestSpan(start, end, span)
 		var last *record.Location
-		c := Cursor{Log: p, Offset: from, End: end}
+		c := p.NewCursor(from, end)
 		for c.Next(func(r *batch.Record) { last = c.location(r) }) {
 		}
 		c.Close()

@@ -18,7 +18,9 @@ type Offsets struct {
 // now.
 func (p *Log) Offsets(from int64) *Offsets {
 	end, err := p.ReadableEnd()
-	return &Offsets{c: Cursor{Log: p, Offset: from, End: end, Err: err}, last: -1}
+	o := &Offsets{c: p.NewCursor(from, end), last: -1}
+	o.c.Err = err
+	return o
 }
 
 // Close releases the files of the iterator.

@@ -153,6 +153,18 @@ func (p *Log) NewestSnapshot(segs []*segment.Segment) ([]index.ProducerEntry, in
 	return nil, 0
 }
 
+// SnapshotAtEnd implements txn.Log.
+func (p *Log) SnapshotAtEnd(segs []*segment.Segment) (_ []index.ProducerEntry, offset, pos int64, ok bool) {
+	last := segs[len(segs)-1]
+	pos = last.Size()
+	offset = last.Next()
+	if pos == 0 || offset != p.EndOffset() || pos != last.Size() { // it is just growing
+		return nil, 0, 0, false
+	}
+	entries, err := p.ReadSnapshot(offset)
+	return entries, offset, pos, err == nil
+}
+
 // ReadSnapshot reads the snapshot of the producers at an offset.
 func (p *Log) ReadSnapshot(at int64) ([]index.ProducerEntry, error) {
 	file, err := p.readFile(layout.SegmentFile(at, layout.SuffixProducers))

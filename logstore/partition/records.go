@@ -20,7 +20,10 @@ func (p *Log) RecordsContext(ctx context.Context, from int64) iter.Seq2[record.R
 	return func(yield func(record.Record, error) bool) {
 		end, err := p.ReadableEnd()
 		var damage []error
-		c := Cursor{Log: p, Context: ctx, Offset: from, End: end, Err: err, Damaged: func(err error) { damage = append(damage, err) }}
+		c := p.NewCursor(from, end)
+		c.Context = ctx
+		c.Err = err
+		c.Damaged = func(err error) { damage = append(damage, err) }
 		defer c.Close()
 		for more := true; more; damage = damage[:0] {
 			var records batch.Records

@@ -52,6 +52,14 @@ func (p *Log) Refresh() error {
 		return nil
 	}
 	p.openIfDeferred()
+	if err := p.refreshFiles(); err != nil || p.passed.Load() == nil {
+		return err
+	}
+	_, _ = p.decidedEnd(false) // new readers must know of a commit; they get the error
+	return nil
+}
+
+func (p *Log) refreshFiles() error {
 	p.source.mu.Lock()
 	defer p.source.mu.Unlock()
 	defer p.countGrowth(p.lastSegment())

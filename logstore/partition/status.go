@@ -20,7 +20,9 @@ type Status struct {
 	// LastStableOffset is the first offset of the first open transaction or, without one, the
 	// high watermark. It is nil if the log can't be read, or if much of it must be read first.
 	LastStableOffset *int64 `json:"lastStableOffset,omitempty"`
-	LeaderEpoch      int32  `json:"leaderEpoch"`
+	// OpenSince is the timestamp of the first open transaction, in milliseconds since 1970, or nil.
+	OpenSince   *int64 `json:"openSince,omitempty"`
+	LeaderEpoch int32  `json:"leaderEpoch"`
 	// RecoveryPoint is the offset below which everything is durable. A broker's comes from its
 	// checkpoint.
 	RecoveryPoint int64 `json:"recoveryPoint"`
@@ -102,6 +104,9 @@ func (p *Log) Status() Status {
 	if !p.Txns.IsStableBehind(mostUnread) {
 		if stable, err := p.StableOffset(); err == nil {
 			st.LastStableOffset = &stable
+		}
+		if stable := st.LastStableOffset; stable != nil && *stable < st.HighWatermark {
+			st.OpenSince = p.TimestampAt(*stable)
 		}
 	}
 	segment.LoadTimestamps(p.Segments(), timelimit.Of(5*time.Millisecond)) // programs wait for the status

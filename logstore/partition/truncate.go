@@ -142,14 +142,15 @@ func findCut(s *segment.Segment, offset int64) (pos, end int64, err error) {
 // Truncation describes a truncation and has a link to the next one. A reader keeps the last one
 // that it has seen.
 type Truncation struct {
-	End  int64 // the new end offset
-	Next atomic.Pointer[Truncation]
+	End int64 // the new end offset
+	// IsCommit is set if the log has lost nothing, but a Passed transaction that begins at End was committed.
+	IsCommit bool
+	Next     atomic.Pointer[Truncation]
 }
 
-func (p *Log) addTruncation(end int64) {
-	cut := &Truncation{End: end}
-	p.truncated.Swap(cut).Next.Store(cut)
-}
+func (p *Log) addTruncation(end int64) { p.link(&Truncation{End: end}) }
+
+func (p *Log) link(cut *Truncation) { p.truncated.Swap(cut).Next.Store(cut) }
 
 // After returns the lowest end of the truncations after this one, at most offset, and the last one.
 func (t *Truncation) After(offset int64) (int64, *Truncation) {

@@ -50,6 +50,7 @@ func (t *Transactions) followSummary(segs []*segment.Segment, summary *inbucket.
 	st.setOpen(open)
 	st.mu.Unlock()
 	st.continueAt(segs[len(segs)-1], summary.Active.Size)
+	st.followed.Store(st.next)
 	t.following.Store(st)
 	t.state.Store(st)
 }

@@ -11,6 +11,7 @@
 //     log when it is asked for the last stable offset.
 //
 // So a State has every open transaction, but it lacks those that ended before the snapshot. Only
-// readers of committed records, the cleaner and a check need them. For these, Transactions reads
-// the beginning of the log once, while appends go on, and adds what it found to the State.
+// the cleaner, a check, and readers of committed records in a log with transactions need them. For
+// these, Transactions reads the beginning of the log once, while appends go on, and adds what it
+// found to the State.
 package txn

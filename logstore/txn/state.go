@@ -33,6 +33,10 @@ type State struct {
 	seg  atomic.Pointer[segment.Segment]
 	pos  atomic.Int64
 	next int64
+	// followed is the offset up to which the state has a broker's log.
+	followed atomic.Int64
+	// inUse is set once the state has seen a transaction, or a producer that has had one.
+	inUse atomic.Bool
 
 	// If Open comes from a summary, summarized is its end, and ended lacks the transactions from indexed on.
 	summarized, indexed atomic.Int64
@@ -55,6 +59,9 @@ func newState(entries []index.ProducerEntry, offset int64) *State {
 		if first := e.CurrentTxnFirstOffset; first >= 0 {
 			open[e.ProducerID] = first
 		}
+		if e.CurrentTxnFirstOffset >= 0 || e.CoordinatorEpoch >= 0 {
+			st.inUse.Store(true)
+		}
 	}
 	st.setOpen(open)
 	return st
@@ -73,6 +80,7 @@ func (st *State) add(h *batch.Header, marker *Marker) (index.AbortedTxn, bool) {
 		st.mu.Lock()
 		defer st.mu.Unlock()
 		st.addOpen(h.ProducerID, h.BaseOffset)
+		st.inUse.Store(true)
 	}
 	return index.AbortedTxn{}, false
 }
@@ -199,6 +207,12 @@ func (st *State) read(log Log, s *segment.Segment, to int64, add func(*batch.Hea
 func (st *State) continueAt(s *segment.Segment, pos int64) {
 	st.pos.Store(pos)
 	st.seg.Store(s)
+}
+
+// hasFollowed reports whether the state has read a broker's log beyond an offset, and the log wasn't truncated since.
+func (st *State) hasFollowed(offset int64) bool {
+	last := st.seg.Load()
+	return st.followed.Load() > offset && last != nil && !last.Gone()
 }
 
 // unread returns how many bytes of a log are after the position from which read continues. If the segment

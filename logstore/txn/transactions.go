@@ -21,14 +21,14 @@ type Isolation int8
 
 // The isolation levels.
 const (
+	// ReadCommitted returns no record of a transaction that is aborted or open. While the transaction can
+	// still end, it returns none from the last stable offset on.
+	ReadCommitted Isolation = iota
 	// ReadUncommitted returns all records, whatever became of their transactions.
-	ReadUncommitted Isolation = iota
-	// ReadCommitted returns no record of an aborted transaction, and none at or after the last
-	// stable offset, where the first open transaction begins.
-	ReadCommitted
+	ReadUncommitted
 )
 
-var isolationNames = [...]string{"read_uncommitted", "read_committed"}
+var isolationNames = [...]string{"read_committed", "read_uncommitted"}
 
 // String returns the name of the level in Kafka's configuration.
 func (i Isolation) String() string { return isolationNames[i] }
@@ -40,7 +40,7 @@ func ParseIsolation(name string) (Isolation, error) {
 			return Isolation(i), nil
 		}
 	}
-	return 0, config.Invalidf("isolation %q is not one of read_uncommitted, read_committed", name)
+	return 0, config.Invalidf("isolation %q is not one of read_committed, read_uncommitted", name)
 }
 
 // Log is a log whose transactions are tracked.
@@ -54,6 +54,9 @@ type Log interface {
 	// NewestSnapshot returns the newest snapshot of the producers that a broker made at the start
 	// of one of these segments, and the index of that segment. It returns 0 if there is none.
 	NewestSnapshot(segs []*segment.Segment) ([]index.ProducerEntry, int)
+	// SnapshotAtEnd returns the snapshot that a clean shutdown has left at the end of the last of these segments,
+	// with its offset and position. ok is false if there is none.
+	SnapshotAtEnd(segs []*segment.Segment) (_ []index.ProducerEntry, offset, pos int64, ok bool)
 	CountCorruption(err error)
 }
 
@@ -65,6 +68,33 @@ type Transactions struct {
 	following atomic.Pointer[State]
 	// reading is held while the log is read. Appends don't need it.
 	reading locks.Mutex[locks.TransactionsMu]
+	// inUse is set once a transaction was seen, and hasIndex once a transaction index was.
+	inUse, hasIndex atomic.Bool
+}
+
+// NoteIndex is called if the log has a transaction index with entries.
+func (t *Transactions) NoteIndex() { t.hasIndex.Store(true) }
+
+// InUse reports whether the log shows signs of transactions. It reads nothing. Without a sign, readers needn't look for
+// transactions until they meet a batch of one. Looking in a bucket costs nothing, so that always counts.
+func (t *Transactions) InUse() bool {
+	return t.inUse.Load() || t.hasIndex.Load() || t.state.Load().inUse.Load() || hasIndexes(t.Log.LiveSegments())
+}
+
+// HasAborted reports whether the log is known to have an aborted transaction. It reads nothing.
+func (t *Transactions) HasAborted() bool {
+	st := t.state.Load()
+	st.mu.RLock()
+	defer st.mu.RUnlock()
+	return len(st.ended) > 0 || t.hasIndex.Load()
+}
+
+// HasOpen reports whether Open would return a transaction.
+func (t *Transactions) HasOpen() bool {
+	st := t.state.Load()
+	st.mu.RLock()
+	defer st.mu.RUnlock()
+	return len(st.Open) > 0
 }
 
 // Track replaces the state by that of producers, which appends update from now on.
@@ -186,9 +216,7 @@ func (t *Transactions) follow() error {
 	}
 	i := slices.Index(segs, st.seg.Load())
 	if i < 0 && len(segs) > 0 {
-		var entries []index.ProducerEntry
-		entries, i = t.Log.NewestSnapshot(segs)
-		st = newState(entries, segs[i].Base)
+		st, i = t.newestState(segs)
 		t.following.Store(st)
 	}
 	for ; i >= 0 && i < len(segs); i++ {
@@ -197,34 +225,74 @@ func (t *Transactions) follow() error {
 		}
 	}
 	st.next = max(st.next, end) // the last batches may be damaged
+	st.followed.Store(st.next)
 	t.state.Store(st)
+	if st.inUse.Load() {
+		t.inUse.Store(true) // a later state may begin after all transactions
+	}
 	return nil
 }
 
-// Hides reports whether a batch below the last stable offset is part of an aborted transaction. If
-// damage hides the end of its transaction, Hides returns true and an error.
-func (t *Transactions) Hides(h *batch.Header) (bool, error) {
-	if !h.Attributes.Transactional() || h.Attributes.Control() {
-		return false, nil
+// newestState returns the state from the newest snapshot, and the index of the segment in which it goes on.
+func (t *Transactions) newestState(segs []*segment.Segment) (*State, int) {
+	if entries, offset, pos, ok := t.Log.SnapshotAtEnd(segs); ok {
+		st := newState(entries, offset)
+		st.continueAt(segs[len(segs)-1], pos)
+		return st, len(segs) - 1
 	}
+	entries, i := t.Log.NewestSnapshot(segs)
+	return newState(entries, segs[i].Base), i
+}
+
+// Outcome is what has become of the transaction of a batch.
+type Outcome int8
+
+// The outcomes. A batch outside a transaction counts as committed.
+const (
+	Committed Outcome = iota
+	Aborted
+	Undecided
+)
+
+// Outcome returns what has become of the transaction of a batch. If damage hides its end, Outcome returns Aborted and
+// an error.
+func (t *Transactions) Outcome(h *batch.Header) (Outcome, error) {
+	if !h.Attributes.Transactional() || h.Attributes.Control() {
+		return Committed, nil
+	}
+	return t.OutcomeAt(h.ProducerID, h.BaseOffset)
+}
+
+// OutcomeAt is like Outcome, for the transaction that a producer has at an offset.
+func (t *Transactions) OutcomeAt(producer, offset int64) (Outcome, error) {
 	st := t.state.Load()
-	if st.since.Load() > h.BaseOffset || st.lacksAborted() { // the log has changed since Refresh
+	if st.since.Load() > offset || st.lacksAborted() || !t.Log.Writable() && !st.hasFollowed(offset) {
+		t.inUse.Store(true)
 		var err error
 		if st, err = t.refresh(); err != nil {
-			return true, err
+			return Aborted, err
 		}
 	}
 	st.mu.RLock()
 	defer st.mu.RUnlock()
-	all := st.ended[h.ProducerID]
-	i := endedFrom(all, h.BaseOffset)
-	if i == len(all) || all[i].FirstOffset > h.BaseOffset {
-		return false, nil
+	if first, isOpen := st.Open[producer]; isOpen && first <= offset {
+		return Undecided, nil
+	}
+	all := st.ended[producer]
+	i := endedFrom(all, offset)
+	if i == len(all) || all[i].FirstOffset > offset {
+		return Committed, nil
 	}
 	if all[i].doubt != nil {
-		return true, fmt.Errorf("offset %d: %w: %w", h.BaseOffset, ErrInDoubt, all[i].doubt)
+		return Aborted, fmt.Errorf("offset %d: %w: %w", offset, ErrInDoubt, all[i].doubt)
 	}
-	return true, nil
+	return Aborted, nil
+}
+
+// Hides reports whether the Outcome of a batch is Aborted.
+func (t *Transactions) Hides(h *batch.Header) (bool, error) {
+	outcome, err := t.Outcome(h)
+	return outcome == Aborted, err
 }
 
 // AbortedIn is State.AbortedIn. It is complete up to the end of the log at the last Refresh.

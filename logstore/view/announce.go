@@ -39,16 +39,14 @@ func (v *View) AnnounceAtOnce(ctx context.Context) (Size, error) {
 }
 
 // isBehind reports whether it takes long to find out which records are committed.
-func (v *View) isBehind() bool {
-	return v.views.Log.ReadsCommitted() && v.views.Log.Txns.IsBehind(v.views.opts.MeasureAtOnce)
-}
+func (v *View) isBehind() bool { return v.views.Log.IsBehind(v.views.opts.MeasureAtOnce) }
 
 // Announce returns a size for a text. It measures the text if that doesn't take long.
 func (v *View) Announce(ctx context.Context) (Size, error) {
 	if err := v.views.Log.AwaitTransactions(ctx); err != nil {
 		return Size{}, err
 	}
-	next, err := v.views.Log.ReadableEnd()
+	next, err := v.views.Log.EndFor(v.selection.isStable())
 	if err != nil {
 		return Size{}, err
 	}
@@ -61,6 +59,9 @@ func (v *View) Announce(ctx context.Context) (Size, error) {
 	}
 	size, err := v.measureAtOnce(ctx, rest.bytes)
 	exact := !errors.Is(err, errTooLong)
+	if now, err := v.views.Log.EndFor(v.selection.isStable()); err == nil {
+		next = min(next, now) // measuring may have met an open transaction
+	}
 	if v.format.Format != format.Values || !exact { // appends measure values
 		v.views.keepMeasured(!exact)
 	}
@@ -165,7 +166,7 @@ func (v *View) addRemaining(ctx context.Context, p *piece, rest *remaining) erro
 	if err := v.setText(ctx, p); err != nil {
 		return err
 	}
-	readable, err := v.views.Log.ReadableSize(p.seg)
+	readable, err := p.text.readable()
 	if err != nil {
 		return err
 	}

@@ -23,10 +23,10 @@ type Follower struct {
 	truncation *partition.Truncation // the last one that was applied to start
 }
 
-// Follow returns a follower that starts after the last readable record.
+// Follow returns a follower that starts at the StableEnd of the log, and never passes an open transaction.
 func (v *Views) Follow(f format.Format) (*Follower, error) {
 	truncation := v.Log.LastTruncation()
-	end, err := v.Log.ReadableEnd()
+	end, err := v.Log.StableEnd()
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func (v *Views) Follow(f format.Format) (*Follower, error) {
 
 // startAt lets the next read begin at an offset.
 func (f *Follower) startAt(offset int64) {
-	f.r, f.start, f.pos = f.all.with(From(offset)).Open(), offset, 0
+	f.r, f.start, f.pos = f.all.with(StableFrom(offset)).Open(), offset, 0
 }
 
 // Close closes the follower. No Read may be in progress.

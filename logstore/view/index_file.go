@@ -15,12 +15,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// committedSuffix comes before the suffix if the text has only committed records.
-const committedSuffix = ".committed"
-
-// isBesideLog reports whether the file for the text index is next to the segment: if the log is our own and
-// the text has all records. Others are in the cache directory.
-func (t *segmentText) isBesideLog() bool { return t.seg.Env.Own && !t.views.Log.ReadsCommitted() }
+// isBesideLog reports whether the file for the text index is next to the segment. Others are in the cache directory.
+func (t *segmentText) isBesideLog() bool { return t.seg.Env.Own }
 
 // fileName returns the path of the file for the text index, or "" if the index is not saved.
 func (t *segmentText) fileName() string {
@@ -32,11 +28,7 @@ func (t *segmentText) fileName() string {
 	case t.views.opts.CacheDir == "":
 		return ""
 	}
-	suffix := layout.TextIndexes[t.format.Format]
-	if t.views.Log.ReadsCommitted() {
-		suffix = committedSuffix + suffix
-	}
-	return t.views.cachePath(layout.SegmentFile(t.seg.Base, suffix))
+	return t.views.cachePath(layout.SegmentFile(t.seg.Base, layout.TextIndexes[t.format.Format]))
 }
 
 // cachePath returns the path of a file of the log in the cache directory.
@@ -78,7 +70,7 @@ func (t *segmentText) useSaved(saved *index.Text) {
 
 // logStart returns the position of the first batch that isn't below the log start offset.
 func (t *segmentText) logStart() int64 {
-	start, err := t.views.Log.DecidedStart()
+	start, err := t.views.Log.DecidedStart(false)
 	if err != nil || t.selection != nil {
 		return 0
 	}
@@ -107,7 +99,7 @@ func (t *segmentText) readFile() *index.Text {
 	if t.selection != nil || inbucket.SkipsDamage(t.seg.Env.Disk) { // nothing shows whether an object was lost since
 		return nil
 	}
-	if !t.views.Log.ReadsCommitted() && !t.views.Log.Dir.Foreign {
+	if !t.views.Log.Dir.Foreign {
 		if saved := t.readFrom(t.seg.Path(layout.TextIndexes[t.format.Format])); saved != nil || t.seg.Env.Own {
 			return saved
 		}
@@ -140,7 +132,7 @@ func (t *segmentText) readFrom(name string) *index.Text {
 // last batch must still be there: the log may have been truncated, or created again.
 func (t *segmentText) isCurrent(saved *index.Text, log index.TextLog) bool {
 	s := t.seg
-	readable, err := t.views.Log.ReadableSize(s)
+	readable, err := t.views.Log.ReadableSize(s, true) // it may have the records of an open transaction
 	if err != nil || log.Size > readable || saved.From() > 0 && saved.From() > t.logStart() {
 		return false
 	}
@@ -166,14 +158,14 @@ func (t *segmentText) isCurrent(saved *index.Text, log index.TextLog) bool {
 }
 
 // formatSum returns a checksum of what the text up to a batch depends on besides the log: the format and, for
-// readers of committed records, the aborted transactions.
+// readers of committed records, the aborted transactions. Without these, both isolation levels share the index.
 func (t *segmentText) formatSum(last index.TextBatch) (uint64, error) {
 	var sample batch.Record
 	if t.format.Format == format.TSV {
 		sample.Key = []byte("\ufeff") // earlier releases didn't escape it; a new format.Version would outdate all formats
 	}
 	b := t.format.AppendRecord([]byte{format.Version}, &batch.Header{}, &sample) // it may have the topic's name
-	if t.views.Log.ReadsCommitted() {
+	if t.views.Log.ReadsCommitted() && t.views.Log.Txns.InUse() {
 		h, err := t.seg.Header(last.Position)
 		if err != nil {
 			return 0, err
@@ -229,7 +221,7 @@ func (t *segmentText) encode() ([]byte, error) {
 	if log.Format, err = t.formatSum(last); err != nil {
 		return nil, err
 	}
-	readable, err := t.views.Log.ReadableSize(t.seg)
+	readable, err := t.readable()
 	if err != nil {
 		return nil, err
 	}
@@ -250,8 +242,11 @@ func (t *segmentText) setUnsaved() {
 	t.unsaved = true
 }
 
-// canSave reports whether the index has changed, isn't empty, and has no damage.
+// canSave reports whether the index has changed, isn't empty, and has no damage and no passed transaction.
 func (t *segmentText) canSave() bool {
+	if len(t.passedTxns()) > 0 {
+		return false
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.unsaved && len(t.damaged) == 0 && t.index.Covered() > 0

@@ -67,7 +67,7 @@ func (v *View) locate(ctx context.Context, pos int64, last progress) (l location
 	if l.seg != nil {
 		l.entry = l.text.search(l.textPos(l.start))
 		if !l.whole {
-			l.stop, err = v.views.Log.ReadableSize(l.seg)
+			l.stop, err = l.text.readable()
 		}
 	}
 	return l, err

@@ -44,7 +44,7 @@ func (t *segmentText) measure(ctx context.Context, most int64, all bool, allowed
 		return err
 	}
 	defer measuring.Unlock()
-	readable, err := t.views.Log.ReadableSize(t.seg)
+	readable, err := t.readable()
 	if err != nil {
 		return err
 	}
@@ -256,6 +256,9 @@ func (t *segmentText) batchSizes(w *segment.Walker, d *batch.Decoding, all bool)
 	}
 	if err := t.decode(w, d); err != nil {
 		return sizes, err
+	}
+	if t.passes(&d.Records.Header) {
+		return sizes, nil
 	}
 	if hidden, err := t.views.Log.Hidden(&d.Records.Header); hidden {
 		return sizes, err

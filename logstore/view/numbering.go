@@ -15,13 +15,13 @@ import (
 // earlier readers don't affect new ones.
 type generation struct {
 	start int64 // the log start offset, or the first selected offset if that is higher
-	// replaced is how many segments were cleaned or truncated since the log was opened.
+	// replaced is how many segments were cleaned or truncated since the log was opened, plus its late commits.
 	replaced int64
 }
 
 // generation returns the current generation of the records from an offset on.
 func (v *Views) generation(from int64) generation {
-	return generation{max(v.Log.LogStartOffset(), from), v.replaced.Load()}
+	return generation{max(v.Log.LogStartOffset(), from), v.replaced.Load() + v.Log.LateCommits()}
 }
 
 // Generation returns a number that views of the same records share as long as their positions are the same. It is
@@ -58,8 +58,8 @@ func (v *View) Numbering(ctx context.Context) (uint64, error) {
 	if cleaned == 0 {
 		cleaned = sizesOf(known.Cleaned, max(only.From, v.generation.start), only.To)
 	}
-	// The order and the zero keep the numbers that earlier releases have given.
-	number := fingerprint.Of(first, cleaned, 0, known.Losses.Newest(first, only.To), schemaChanges)
+	// The order keeps the numbers that earlier releases have given.
+	number := fingerprint.Of(first, cleaned, v.leftOut(), known.Losses.Newest(first, only.To), schemaChanges)
 	v.numbering.Store(&number)
 	return number, nil
 }

@@ -234,7 +234,7 @@ func (v *View) updatePiece(ctx context.Context, p *piece, start int64) error {
 	if err := v.setText(ctx, p); err != nil {
 		return err
 	}
-	readable, err := v.views.Log.ReadableSize(p.seg)
+	readable, err := p.text.readable()
 	if err != nil {
 		return err
 	}

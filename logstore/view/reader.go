@@ -99,6 +99,10 @@ func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*Bytes, 
 		}
 		return nil, err
 	}
+	if err := r.view.confirmPassed(ctx); err != nil {
+		r.ahead.copy(nil, b) // after a canceled read, the next one needs the text
+		return nil, err
+	}
 	if w := r.view.views.watch.Load(); w != nil {
 		w.noteRead(r.view.format)
 	}

@@ -44,6 +44,13 @@ type segmentText struct {
 	shortened int64
 	// measuring is held while the text is measured. It is created when it is first needed.
 	measuring locks.Turn[locks.TextMeasuring]
+
+	passed passedSet
+}
+
+// readable returns how many bytes of the segment have records whose text is known.
+func (t *segmentText) readable() (int64, error) {
+	return t.views.Log.ReadableSize(t.seg, t.selection.isStable())
 }
 
 // damage is a damaged part of a segment, which has no text.
@@ -275,7 +282,7 @@ func (t *segmentText) sizeBelow(ctx context.Context, offset int64) (size, pos in
 			return 0, 0, err
 		}
 	}
-	readable, err := t.views.Log.ReadableSize(t.seg)
+	readable, err := t.readable()
 	if err != nil {
 		return 0, 0, err
 	}
@@ -296,6 +303,9 @@ func (t *segmentText) sizeBelow(ctx context.Context, offset int64) (size, pos in
 		n := sizes[t.format.Format]
 		if w.IOErr != nil {
 			return 0, 0, w.IOErr
+		}
+		if err != nil && !batch.IsCorruption(err) {
+			return 0, 0, err
 		}
 		if err == nil && w.Header.LastOffset() >= offset && n > 0 {
 			n, err = t.sizeWithin(w, d, offset)

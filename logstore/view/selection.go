@@ -17,6 +17,8 @@ type Selection struct {
 	// Timestamps are selected from Since up to, but not including, Before. They are in milliseconds
 	// since 1970, or −1 for records without a timestamp.
 	Since, Before int64
+	// IsStable ends the text at an open transaction even if other readers pass it. See partition.Log.StableEnd.
+	IsStable bool
 }
 
 // Everything selects all records.
@@ -30,6 +32,16 @@ func From(offset int64) Selection {
 	s.From = offset
 	return s
 }
+
+// StableFrom is like From, with IsStable.
+func StableFrom(offset int64) Selection {
+	s := From(offset)
+	s.IsStable = true
+	return s
+}
+
+// isStable accepts nil, which selects all records.
+func (s *Selection) isStable() bool { return s != nil && s.IsStable }
 
 // byTime reports whether the selection has a bound for timestamps.
 func (s *Selection) byTime() bool { return s.Since != math.MinInt64 || s.Before != math.MaxInt64 }

@@ -94,6 +94,9 @@ func (s *stream) notRead(err error) error {
 
 // isHidden reports whether the walker's batch has no text.
 func (s *stream) isHidden(h *batch.Header) (bool, error) {
+	if s.piece.text.passes(h) {
+		return true, nil
+	}
 	if h.NextOffset() <= s.piece.start { // its text is only measured, so its segment may be below the log start
 		return s.view.views.Log.Hidden(h)
 	}

@@ -18,7 +18,7 @@ func (s *stream) enterPiece(ctx context.Context) error {
 	if err := s.view.views.Log.AwaitTransactions(ctx); err != nil {
 		return err
 	}
-	end, err := s.view.views.Log.ReadableEnd() // before locate, which then finds all text below it
+	end, err := s.view.views.Log.EndFor(s.view.selection.isStable()) // before locate, which then finds all text below it
 	if err != nil {
 		return err
 	}

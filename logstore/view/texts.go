@@ -32,7 +32,7 @@ func (t *texts) get(s *segment.Segment, f format.Formatter) *segmentText {
 			t.bySegment[s] = formats
 		}
 	}
-	if text := formats[f.Format]; text != nil && text.format == f {
+	if text := formats[f.Format]; text != nil && text.format == f && !text.lacksCommitted() {
 		return text
 	}
 	text := &segmentText{views: t.views, seg: s, format: f}
@@ -65,6 +65,11 @@ func (t *texts) selected(ctx context.Context, seg *segment.Segment, f format.For
 		return t.get(seg, f), nil
 	}
 	all, none, err := s.includesSegment(ctx, seg)
+	if err == nil && all && s.IsStable && !seg.Env.Own { // the shared text may go beyond an open transaction
+		var end int64
+		end, err = t.views.Log.StableEnd()
+		all = seg.Sealed() && seg.Next() <= end
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -138,7 +143,7 @@ func (t *texts) measured() (bytes int64) {
 // is decoded.
 func (t *texts) Appended(s *segment.Segment, pos int64, batches []segment.Batch) {
 	t.views.measureGrown(s.Size() - pos)
-	if t.views.Log.ReadsCommitted() {
+	if t.views.Log.ReadsCommitted() && t.views.Log.Txns.HasOpen() {
 		return
 	}
 	text := t.get(s, t.views.Formatter(format.Values))
@@ -154,10 +159,10 @@ func (t *texts) Appended(s *segment.Segment, pos int64, batches []segment.Batch)
 	text.unsaved = true
 }
 
-// Sealed saves the text indexes of a segment that no longer grows. Those of committed records are saved when
-// the log is closed, because appends must not wait until its transactions were read.
+// Sealed saves the text indexes of a segment that no longer grows. Those of a log with transactions are saved
+// when it is closed, because appends must not wait until these were read.
 func (t *texts) Sealed(s *segment.Segment) {
-	if t.views.Log.ReadsCommitted() {
+	if t.views.Log.ReadsCommitted() && t.views.Log.Txns.InUse() {
 		return
 	}
 	for _, text := range t.of(s) {

@@ -53,6 +53,8 @@ type View struct {
 	read   atomic.Int64
 	// cachedSize is the memory in bytes that the cache counts for the view.
 	cachedSize int64
+	// passed has the transactions that the pieces have passed, also those that are gone.
+	passed []*partition.Passed
 }
 
 // SizeContext returns the current length of the text in bytes. It may take long, because text that wasn't
@@ -131,8 +133,11 @@ func (v *View) newGoal(to int64) goal {
 // caller must hold mu.
 func (v *View) update(ctx context.Context, g goal) (todo *measureTask, err error) {
 	v.updateFixed()
-	start, err := v.views.Log.DecidedStart()
+	start, err := v.views.Log.DecidedStart(v.selection.isStable())
 	if err != nil {
+		return nil, err
+	}
+	if err := v.checkPassed(); err != nil {
 		return nil, err
 	}
 	if err := v.updateSegments(); err != nil {

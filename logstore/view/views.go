@@ -19,8 +19,8 @@ import (
 type Options struct {
 	// SkipCorrupt makes readers skip damaged batches. Otherwise they return an error there.
 	SkipCorrupt bool
-	// CacheDir is the directory for the text indexes of a broker's logs, and for those of committed records.
-	// If it is empty, these indexes are not saved. It also has the histories of a broker's logs; see View.Numbering.
+	// CacheDir is the directory for the text indexes of a broker's logs. If it is empty, these indexes are
+	// not saved. It also has the histories of a broker's logs; see View.Numbering.
 	CacheDir string
 	// Schemas may be nil.
 	Schemas format.Registry

@@ -123,13 +123,13 @@ func (p Properties) maxRequestBytes() (int, error) {
 	return int(n), nil
 }
 
-// ReadsCommitted reports whether isolation.level is read_committed. The client's users must honor it.
+// ReadsCommitted reports whether isolation.level is read_committed or missing. The client's users must honor it.
 func (f *File) ReadsCommitted() (bool, error) {
 	level, err := f.Value("isolation.level")
 	if level = strings.ToLower(level); err == nil && level != "" && level != "read_committed" && level != "read_uncommitted" {
 		err = f.wrap(errors.New("isolation.level: must be read_committed or read_uncommitted"))
 	}
-	return level == "read_committed", err
+	return level != "read_uncommitted", err
 }
 
 func newCredentials(p Properties, opts Options) (_ *credentials, warnings []string, err error) {

@@ -49,6 +49,8 @@ type Mark struct {
 	// Boot is set while views show records that aren't synced. Neither are the later marks, so after another boot, End
 	// may be too low.
 	Boot uint64 `json:"boot,omitzero"`
+	// Aborted is for a cluster: the offset after the last aborted batch that a reader has met.
+	Aborted int64 `json:"aborted,omitzero"`
 	// Count is for a cluster, whose segments can't be seen.
 	Count Count `json:"count,omitzero"`
 }

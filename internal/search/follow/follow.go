@@ -106,7 +106,8 @@ func (f *follower) seekTime(ms int64) error {
 	if errors.Is(err, logstore.ErrNoRecord) {
 		return nil
 	}
-	f.next, f.printed, f.last = offset, 0, printedRecord{}
+	// The records of an open transaction may be late enough, too.
+	f.next, f.printed, f.last = min(offset, f.next), 0, printedRecord{}
 	return err
 }
 
@@ -409,7 +410,7 @@ func (f *follower) confirm() error {
 	return nil
 }
 
-// latest returns the offset of the last record, or −1 if there is none.
+// latest returns the offset of the last record, or −1 if there is none. It is below all open transactions.
 func (f *follower) latest() (int64, error) {
 	target, err := os.Readlink(f.path("offset", "latest"))
 	if errors.Is(err, os.ErrNotExist) {
@@ -419,7 +420,16 @@ func (f *follower) latest() (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return strconv.ParseInt(target, 10, 64)
+	last, err := strconv.ParseInt(target, 10, 64)
+	if err != nil {
+		return 0, err
+	}
+	end, err := tree.ReadNumber(f.path(tree.StableEndFile))
+	if errors.Is(err, os.ErrNotExist) { // the mount passes no open transaction, unless it has just ended
+		_, err = os.Stat(f.path("offset"))
+		return last, err
+	}
+	return min(last, end-1), err
 }
 
 func (f *follower) logStart() (int64, error) { return tree.ReadNumber(f.path(tree.LogStartFile)) }

@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/view"
 )
 
 // follower implements source.Follower. It reads a text that begins at the ends of the logs.
@@ -20,7 +21,7 @@ type follower struct {
 
 // Follow returns a reader of the records that the topic of a partition gets from now on, also in new partitions.
 func (all *Texts) Follow(ctx context.Context, first source.Partition, f logstore.Format) (source.Follower, error) {
-	t := all.Text(first, f, logstore.Everything())
+	t := all.Text(first, f, view.StableFrom(0))
 	if err := t.open(ctx); err != nil {
 		return nil, err
 	}

@@ -67,7 +67,7 @@ func (t *Text) look(ctx context.Context, isOpening bool) error {
 		return err
 	}
 	begun := time.Now()
-	all, err := t.all.Source.Bounds(ctx, t.topic(), isOpening)
+	all, err := t.all.Source.Bounds(ctx, t.topic(), t.times, isOpening)
 	if errors.Is(err, logstore.ErrUnknownTopic) || t.first.Deleted() {
 		return errDeleted
 	}
@@ -106,6 +106,7 @@ func (t *Text) update(all []source.Bounds) {
 		known[l.ID()] = i
 	}
 	for _, b := range all {
+		t.mayPass = t.mayPass || b.MayPass
 		i, isKnown := known[b.ID()]
 		if !isKnown {
 			t.logs = append(t.logs, log{Bounds: b, format: b.Formatter(t.format)})
@@ -124,6 +125,9 @@ func (t *Text) checkLogs() error {
 		l := &t.logs[i]
 		if l.Deleted() {
 			return fmt.Errorf("%s: %w", l.Name(), logstore.ErrDeleted)
+		}
+		if err := l.Truncation.CheckCommits(l.Name(), l.End); err != nil {
+			return err
 		}
 		end, last := l.Truncation.After(l.End)
 		if end < l.End {
@@ -220,7 +224,7 @@ func (t *Text) Watch(ctx context.Context, grown func()) {
 	}
 	for took := seen.took; timelimit.Sleep(ctx, search.PauseAfter(took)) == nil; {
 		begun := time.Now()
-		all, err := t.all.Source.Bounds(ctx, t.topic(), false)
+		all, err := t.all.Source.Bounds(ctx, t.topic(), t.times, false)
 		took = time.Since(begun)
 		var sum int64
 		for _, b := range all {

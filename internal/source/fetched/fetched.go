@@ -68,6 +68,7 @@ func (c *Catalog) State(topic string, end tree.End, f Fetcher) source.State {
 	log.Fetcher, log.start = f, end.Start
 	log.noteTruncations(end.Truncations)
 	p := source.State{Reader: log, TopicPartition: key.TopicPartition, TopicID: end.TopicID, End: end.Offset, Truncation: log.truncation}
+	p.LogEnd = end.Offset + end.Waiting
 	if end.Temporary {
 		p.Err = fmt.Errorf("%s is %w: %s", p.TopicPartition, source.ErrUnavailable, end.Error)
 	} else if end.Error != "" {
@@ -89,6 +90,8 @@ type Fetcher interface {
 	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
 	Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, Batches, error)
 	ReadAhead(ctx context.Context, size int)
+	// OpenSince returns the timestamp of the open transaction at an offset, or nil if that is unknown.
+	OpenSince(ctx context.Context, offset int64) *int64
 }
 
 // Batches are the bytes of fetched batches.
@@ -121,6 +124,15 @@ func (l *fetchedLog) noteTruncations(all []int64) {
 
 // LogStartOffset implements source.Reader. The answer has come with the end, which saves a request for each partition.
 func (l *fetchedLog) LogStartOffset(context.Context) (int64, error) { return l.start, nil }
+
+// OpenTransactions implements source.Reader.
+func (l *fetchedLog) OpenTransactions(ctx context.Context, of source.State, _ int64) (source.OpenTransactions, error) {
+	open := source.OpenTransactions{End: of.End, Waiting: of.LogEnd - of.End}
+	if open.Waiting > 0 {
+		open.Since = l.OpenSince(ctx, of.End)
+	}
+	return open, nil
+}
 
 // Read implements source.Reader. It refuses batches of another log than the watcher knows, which would be read twice.
 func (l *fetchedLog) Read(ctx context.Context, only logstore.Selection, size int) (source.Part, error) {

@@ -33,6 +33,7 @@ func (s *Store) describe(st *tree.Status) {
 		st.Ignored[i].LogDir = location.Show(st.Ignored[i].LogDir)
 	}
 	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()
+	st.Stopped = s.IsStopped()
 	st.CleanupWaits = tree.CleanupWaitsOf(s.Store)
 	var read partition.Progress
 	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {

@@ -79,10 +79,11 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 		log, seen := p.Files(), cmp.Or(w.logs[p.ID()], new(seenLog))
 		logs[p.ID()] = seen
 		g.Go(func() error {
-			end, err := readableEnd(log, refresh)
+			end, err := readableEnd(log, refresh, false)
 			seen.update(log, end)
 			all[i] = source.State{
 				Reader: dirLog{log}, TopicPartition: p.TopicPartition(), TopicID: seen.topicID, End: end, Err: err, Truncation: log.LastTruncation(),
+				LogEnd: log.EndOffset(),
 			}
 			return nil
 		})
@@ -152,13 +153,13 @@ func (w *watcher) checkPresent() error {
 }
 
 // readableEnd returns the end of a log. A log that was just opened needs no refresh, unless that has failed: its
-// writer may have deleted or replaced a segment at that moment.
-func readableEnd(log *partition.Log, refresh bool) (end int64, err error) {
+// writer may have deleted or replaced a segment at that moment. stable is as for EndFor.
+func readableEnd(log *partition.Log, refresh, stable bool) (end int64, err error) {
 	if refresh || log.Offline() != nil {
 		err = log.Poll()
 	}
 	if err = cmp.Or(err, log.Offline()); err == nil {
-		end, err = log.ReadableEnd()
+		end, err = log.EndFor(stable)
 	}
 	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESTALE) { // the store hasn't noticed yet
 		err = fmt.Errorf("%w: %w", logstore.ErrDeleted, err)
@@ -203,13 +204,41 @@ func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error)
 	return found.Offset, err
 }
 
-// Read implements source.Reader. It only looks at the indexes, so all cores can read one log.
+// Read implements source.Reader. It decodes nothing, so all cores can read one log.
 func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
 	span, err := l.log.SpanFrom(only.From, only.Since, int64(max(size, 1)))
+	if err != nil {
+		return source.Part{}, err
+	}
+	to := min(span.Next, only.To)
+	end, err := l.log.ReadableEndAfter(span.From, to)
+	if end < min(to, l.log.EndOffset()) { // the rest waits for an open transaction
+		to = max(end, span.From)
+		span.Next = only.To
+		if l.log.Shared.StopsAtOpen { // a follower must come back to it
+			span.Next = to
+		}
+	}
 	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
-		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.ExcludesBatch)
+		return l.log.DecodeBatches(d, span.From, to, only.ExcludesBatch)
 	}
 	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}, err
+}
+
+// OpenTransactions implements source.Reader.
+func (l dirLog) OpenTransactions(_ context.Context, of source.State, from int64) (open source.OpenTransactions, err error) {
+	if open.End, err = l.log.ReadableEnd(); err != nil {
+		return open, err
+	}
+	if err := of.Truncation.CheckCommits(l.log.Name(), of.End); err != nil {
+		return open, err
+	}
+	if open.End < of.LogEnd {
+		open.Waiting = of.LogEnd - open.End
+		open.Since = l.log.TimestampAt(open.End)
+	}
+	open.LeftOut, err = l.log.CountPassed(from, of.End)
+	return open, err
 }
 
 // ReadAhead implements source.Reader. It leaves that to the disk.

@@ -15,7 +15,7 @@ import (
 
 // This file implements source.WholeTopics.
 
-func (s *Store) topicBounds(ctx context.Context, topic string, isOpening bool) ([]source.Bounds, error) {
+func (s *Store) topicBounds(ctx context.Context, topic string, only logstore.Selection, isOpening bool) ([]source.Bounds, error) {
 	w := watcher{store: s, topics: source.Topics{topic}}
 	h, err := s.holding(ctx, topic)
 	if err != nil {
@@ -32,7 +32,7 @@ func (s *Store) topicBounds(ctx context.Context, topic string, isOpening bool) (
 	for i, p := range parts {
 		shown[i].TopicPartition = p.TopicPartition()
 		g.Go(func() (err error) {
-			all[i], err = s.boundsOf(ctx, p, isOpening)
+			all[i], err = s.boundsOf(ctx, p, only, isOpening)
 			return err
 		})
 	}
@@ -43,7 +43,7 @@ func (s *Store) topicBounds(ctx context.Context, topic string, isOpening bool) (
 	return all, cmp.Or(w.checkPresent(), err, checkWhole(h))
 }
 
-func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, isOpening bool) (source.Bounds, error) {
+func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, only logstore.Selection, isOpening bool) (source.Bounds, error) {
 	err := p.AwaitReady(ctx)
 	if err == nil && isOpening {
 		err = p.Refresh()
@@ -56,11 +56,16 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, isOpening b
 	}
 	log := p.Files()
 	truncation := log.LastTruncation()
-	end, err := readableEnd(log, !isOpening)
+	end, err := readableEnd(log, !isOpening, only.IsStable)
+	if err == nil && !only.IsStable {
+		end, err = log.ReadableEndSince(only.Since, end)
+	}
 	if errors.Is(err, logstore.ErrLost) && end > 0 && s.SkipsCorrupt() {
 		err = nil
 	}
-	return source.Bounds{Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation}, err
+	return source.Bounds{
+		Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation, MayPass: log.MayPass(),
+	}, err
 }
 
 func newReader(p source.Partition, _ bool) source.Reader { return dirLog{p.(localPartition).Files()} }

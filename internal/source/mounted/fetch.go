@@ -99,5 +99,14 @@ func (f fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (header 
 	return header, batches, fetchError(errors.Join(err, file.Close()))
 }
 
+// OpenSince implements fetched.Fetcher.
+func (f fetcher) OpenSince(_ context.Context, offset int64) *int64 {
+	st, err := f.dir.m.partitionStatus(f.dir.tp)
+	if err != nil || st.LastStableOffset == nil || *st.LastStableOffset != offset {
+		return nil
+	}
+	return st.OpenSince
+}
+
 // ReadAhead implements fetched.Fetcher. It does nothing, because the mount chooses the sizes.
 func (fetcher) ReadAhead(context.Context, int) {}

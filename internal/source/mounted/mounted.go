@@ -35,6 +35,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partitioner"
+	"klogfs/logstore/txn"
 )
 
 // Mount is a source.Source.
@@ -69,8 +70,10 @@ func Open(name string, opts source.Options) (*Mount, error) {
 	if !opts.SkipCorruptGiven {
 		m.opts.SkipCorrupt = m.status.OnCorrupt == "skip"
 	}
-	if !opts.IsolationGiven && m.status.Isolation == logstore.ReadCommitted.String() {
-		m.opts.Isolation = logstore.ReadCommitted
+	if !opts.IsolationGiven {
+		if m.opts.Isolation, err = txn.ParseIsolation(m.status.Isolation); err != nil {
+			return nil, fmt.Errorf("the mount %s: %w", name, err)
+		}
 	}
 	if m.isCluster() && m.status.Isolation != m.opts.Isolation.String() {
 		return nil, fmt.Errorf("%s shows a cluster with --isolation %s: for %s, use %s instead", name, m.status.Isolation, m.opts.Isolation, m.status.Cluster.Address)

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/tree"
@@ -44,6 +45,7 @@ func (m *Mount) openRaw(has func(topic string) bool) (*local.Store, error) {
 		dirs = m.status.LogDirs
 	} else {
 		opts.Disk = RawDisk{}
+		opts.HasWriter = HasWriter
 	}
 	return local.Open(dirs, opts)
 }
@@ -64,6 +66,17 @@ func canBypass(raw string, dirs []string) bool {
 	}
 	own, err := layout.ReadFile(disk.OS{}, filepath.Join(dirs[0], layout.MetaPropertiesFile))
 	return err == nil && bytes.Equal(own, shown)
+}
+
+// HasWriter implements logstore.Options.HasWriter for a directory that may be raw/ of a mount, which shows no lock.
+func HasWriter(dir string) bool {
+	point := filepath.Join(dir, "..")
+	if !IsMount(point) {
+		return status.HasWriter(disk.OS{}, dir)
+	}
+	var st tree.Status
+	err := tree.ReadJSON(filepath.Join(point, tree.StatusFile), &st)
+	return err != nil || !st.Stopped
 }
 
 // RawDisk is the disk for a store in raw/ of a mount. A store lists a directory again when its modification time changes,

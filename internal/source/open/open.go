@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
@@ -35,8 +36,11 @@ func Source(ctx context.Context, from Address, opts source.Options) (source.Sour
 		return orNil(openBucket(from.Bucket, opts.Options))
 	case from.Mount != "":
 		return orNil(mounted.Open(from.Mount, opts))
-	case opts.Follow && slices.ContainsFunc(from.LogDirs, mounted.IsFUSE):
-		opts.Disk = mounted.RawDisk{}
+	case slices.ContainsFunc(from.LogDirs, mounted.IsFUSE):
+		opts.HasWriter = mounted.HasWriter
+		if opts.Follow {
+			opts.Disk = mounted.RawDisk{}
+		}
 	}
 	return orNil(local.Open(from.LogDirs, opts.Options))
 }
@@ -74,6 +78,7 @@ func openBucket(address string, opts logstore.Options) (*local.Store, error) {
 	}
 	opts.ReadOnly = true
 	opts.MustExist = true
+	opts.HasWriter = func(dir string) bool { return status.HasWriter(d, dir) }
 	return local.Open([]string{d.Dir()}, opts)
 }
 

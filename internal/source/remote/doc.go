@@ -17,7 +17,7 @@
 //	              head.go: what it passes on to the reader
 //	writer.go     lines become batches, which producer.go, flight.go and window.go send exactly once
 //	sequence.go   their numbers; unconfirmed.go and trace.go: finding those whose answer was lost
-//	groups.go     consumer groups
+//	groups.go     consumer groups; transactions.go: what waits for an open transaction
 //
 // Unless a type says otherwise, its methods may be called by several goroutines at once.
 package remote

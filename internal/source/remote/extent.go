@@ -23,6 +23,8 @@ type extent struct {
 	size    int64
 	count   int
 	fetched time.Time
+	// abortedEnd is the offset after the last aborted batch of its fetch, or 0.
+	abortedEnd int64
 	// toldEnds is set if its fetch has told all that Bounds would.
 	toldEnds bool
 	// lease is for the memory of batches. All parts of an extent have the same.
@@ -49,7 +51,9 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, last batch.Header, er
 		switch n := len(c.batches); {
 		case h.Attributes.Control():
 			delete(aborting, h.ProducerID)
-		case h.Attributes.Transactional() && aborting[h.ProducerID], h.Magic == batch.Magic && h.Count == 0:
+		case h.Attributes.Transactional() && aborting[h.ProducerID]:
+			c.abortedEnd = h.NextOffset()
+		case h.Magic == batch.Magic && h.Count == 0:
 		case n == int(c.size): // nothing was left out, so the batch is in its place
 			c.batches = c.batches[:n+h.Size()]
 		default:

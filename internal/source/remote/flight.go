@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/logstore/resend"
@@ -136,9 +137,13 @@ func (f *flight) confirm(leader cluster.Replica, offset int64) {
 	f.batches = slices.Delete(f.batches, 0, 1)
 	f.w.sequence.confirm(leader, b, offset)
 	p.s.producedBatches.Add(1)
-	if offset >= 0 && !leader.Committed { // files that are open see the records at once
-		p.update(leader, func(l *logState) { l.raiseEnd(offset + int64(b.Count)) })
-	}
+	p.update(leader, func(l *logState) { // files that are open see the records at once
+		if leader.Committed { // a transaction may be open, so they must ask
+			l.asked = time.Time{}
+		} else if offset >= 0 {
+			l.raiseEnd(offset + int64(b.Count))
+		}
+	})
 	f.partial = b.continued
 	if !b.continued {
 		f.w.countStored(f)

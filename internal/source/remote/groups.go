@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -155,8 +157,17 @@ func (p *Partition) groupPosition(ctx context.Context, group string) (groups.Pos
 	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, groups.ErrNotConsumerGroup) {
 		return groups.Position{}, err
 	}
+	var watermark int64
+	var asking errgroup.Group
+	if p.s.ReadsCommitted() { // the lag includes what waits for an open transaction
+		asking.Go(func() (err error) {
+			watermark, err = p.highWatermark(ctx)
+			return err
+		})
+	}
 	start, end, err := p.Bounds(ctx)
-	return groups.PositionIn(p.tp, all, start, end), err
+	err = cmp.Or(asking.Wait(), err)
+	return groups.PositionIn(p.tp, all, start, max(end, watermark)), err
 }
 
 // OpenGroup returns a reader of the records that a group hasn't read yet.
@@ -181,8 +192,8 @@ type subscription struct {
 // Writable implements groups.Subscription.
 func (s subscription) Writable() bool { return s.p.s.Writable() }
 
-// ReadableEnd implements groups.Subscription.
-func (s subscription) ReadableEnd() (int64, error) { return s.p.state().end, nil }
+// StableEnd implements groups.Subscription.
+func (s subscription) StableEnd() (int64, error) { return s.p.state().end, nil }
 
 // Advance implements groups.Subscription. Kafka can't compare and commit in one step, so it misses a commit that is made
 // at the same moment.

@@ -27,8 +27,7 @@ type history struct {
 func (p *Partition) readHistory() *shifts.File {
 	opts := shifts.Options{Disk: disk.OS{}, InCache: true, Topic: p.topic.id, Gone: p.Deleted, Log: p.s.opts.Log}
 	if dir := p.s.opts.HistoryDir; dir != "" {
-		// The isolation decides which records are counted.
-		name := fingerprint.OfNames(p.s.client.ID(), fmt.Sprint(p.s.ReadsCommitted()))
+		name := fingerprint.OfNames(p.s.client.ID(), "false") // another name would lose the saved histories
 		opts.Path = filepath.Join(dir, fmt.Sprintf("%016x", name), p.Name(), shifts.FileName)
 	}
 	f := shifts.Open(opts)
@@ -86,6 +85,7 @@ func (h *history) noteShown(x *index) {
 		if log.truncation.Next.Load() != nil { // the next call notes it
 			return
 		}
+		m.Aborted = max(m.Aborted, log.abortedEnd)
 		if log.newest.EndOffset > m.End {
 			m.End = log.newest.EndOffset
 			m.Epoch = log.newest.LeaderEpoch

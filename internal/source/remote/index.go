@@ -39,6 +39,8 @@ type index struct {
 	logEnd  int64
 	// numbering is the last result of Numbering while the log had not been truncated since.
 	numbering atomic.Pointer[uint64]
+	// assumesNoAborted is set if that was the numbering of a text with all records.
+	assumesNoAborted atomic.Bool
 
 	mu    sync.Mutex
 	marks []cursor

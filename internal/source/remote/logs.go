@@ -23,13 +23,7 @@ type Log struct {
 // leader, however many partitions that has, and doesn't repeat them.
 func (s *Store) describeLogs(ctx context.Context, parts []*Partition) []Log {
 	return askLeaders(ctx, parts, false, func(ctx context.Context, l *leaderLogs) {
-		ends, err := s.askEnds(ctx, l, cluster.Latest)
-		for i, end := range ends {
-			if l.logs[i].Err = end.Err; end.Err == nil {
-				l.logs[i].End = end.Offset
-			}
-		}
-		if err != nil {
+		if s.askLogEnds(ctx, l) != nil {
 			return
 		}
 		sizes := s.logSizes(ctx, l.broker)
@@ -39,6 +33,18 @@ func (s *Store) describeLogs(ctx context.Context, parts []*Partition) []Log {
 			}
 		}
 	})
+}
+
+// askLogEnds sets End or Err of each log. It returns the error of the request.
+func (s *Store) askLogEnds(ctx context.Context, l *leaderLogs) error {
+	ends, err := s.askEnds(ctx, l, cluster.Latest)
+	for i, end := range ends {
+		l.logs[i].Err = end.Err
+		if end.Err == nil {
+			l.logs[i].End = end.Offset
+		}
+	}
+	return err
 }
 
 // LeaderSizes returns the bytes of each partition of some topics on its leader's disk, with one request for each leader. With an

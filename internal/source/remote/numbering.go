@@ -112,8 +112,27 @@ func (t *Text) Numbering(ctx context.Context) (uint64, error) {
 	}
 	// The order keeps the numbers that earlier releases have given.
 	number := fingerprint.Of(x.first, x.removed(ctx), h.file.History().Losses.Newest(x.first, x.only.To), schemaChanges)
+	lacksAborted := x.lacksAborted(h)
+	if lacksAborted { // otherwise both isolation levels have the same text
+		number = fingerprint.Of(int64(number), 1)
+	}
+	x.assumesNoAborted.Store(!lacksAborted)
 	x.numbering.Store(&number)
 	return number, nil
+}
+
+// lacksAborted reports whether the text may have left out aborted records. Only a fetch tells that.
+func (x *index) lacksAborted(h *history) bool {
+	return x.p.s.ReadsCommitted() && max(x.p.state().abortedEnd, h.file.Mark().Aborted) > x.first
+}
+
+// confirmNoAborted must be called after a reader has begun within the text. Its position may be from a text with aborted records,
+// which had the same numbering until the fetches for that position have met them.
+func (x *index) confirmNoAborted() error {
+	if !x.assumesNoAborted.Load() || !x.lacksAborted(x.p.history.Load()) {
+		return nil
+	}
+	return fmt.Errorf("%s: the text lacks aborted records, so the file has a new inode number: read it from its start: %w", x.p.Name(), syscall.ESTALE)
 }
 
 // removed returns the part of the numbering that a compaction changes.

@@ -70,6 +70,8 @@ type logState struct {
 	roundTrip time.Duration
 	// newest is the leader epoch and the end of the last batch that was fetched.
 	newest cluster.EpochEnd
+	// abortedEnd is the offset after the last batch that was left out because it is aborted.
+	abortedEnd int64
 	// newestHeader is its header, and compared when checkNewest last found nothing wrong.
 	newestHeader batch.Header
 	compared     time.Time

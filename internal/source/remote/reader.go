@@ -50,13 +50,21 @@ func (r *reader) SizeContext(ctx context.Context) (int64, error) {
 // ReadContext implements textfile.Stream.
 func (r *reader) ReadContext(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
 	x := r.text.index.Load()
-	if !r.begun && pos > 0 {
+	beginsWithin := !r.begun && pos > 0
+	if beginsWithin {
 		if err := x.confirmNumbering(ctx); err != nil {
 			return nil, err
 		}
 	}
 	r.begun = true
 	b, err := r.read(ctx, pos, size)
+	if err == nil && beginsWithin {
+		if err := x.confirmNoAborted(); err != nil {
+			r.begun = false
+			r.putBack(b)
+			return nil, err
+		}
+	}
 	if h := x.p.history.Load(); h != nil {
 		h.noteShown(x)
 	}

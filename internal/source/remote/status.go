@@ -31,7 +31,7 @@ func (p *Partition) Status(ctx context.Context) partition.Status {
 	return st
 }
 
-// addDetails asks the leader for the rest of a status. It fetches no records.
+// addDetails asks the leader for the rest of a status. It fetches no records, unless a transaction is open.
 func (p *Partition) addDetails(ctx context.Context, st *partition.Status) error {
 	var g errgroup.Group
 	list := func(at int64, committed bool, offset, timestamp *int64) {
@@ -55,6 +55,9 @@ func (p *Partition) addDetails(ctx context.Context, st *partition.Status) error 
 	err := g.Wait()
 	if stable >= 0 {
 		st.LastStableOffset = new(min(stable, st.HighWatermark))
+	}
+	if stable >= 0 && stable < st.HighWatermark {
+		st.OpenSince = p.openSince(ctx, stable)
 	}
 	return err
 }

@@ -69,6 +69,7 @@ func isJustAnnounced(text source.Text) bool {
 func (t sourceText) Open() source.TextReader { return source.NewTextReader(textfile.OpenText(t.Text)) }
 
 func (p *Partition) text(f logstore.Format, only logstore.Selection) *Text {
+	only.IsStable = false // a leader lets nobody pass an open transaction
 	return &Text{p: p, key: indexKey{p.id, p.Formatter(f), only}}
 }
 

@@ -21,7 +21,7 @@ import (
 
 // Watch implements source.Source.
 func (s *Store) Watch(topics source.Topics) source.Watcher {
-	return &watcher{s, fetched.NewCatalog(topics, s.budget), map[string]*Topic{}}
+	return &watcher{s: s, catalog: fetched.NewCatalog(topics, s.budget), listed: map[string]*Topic{}}
 }
 
 type watcher struct {
@@ -29,6 +29,8 @@ type watcher struct {
 	catalog *fetched.Catalog
 	// listed has the topics of the last listing. That keeps them up to date with one request, not one for each.
 	listed map[string]*Topic
+	// skipsWaiting saves a follower the requests for source.State.LogEnd.
+	skipsWaiting bool
 }
 
 // Logs implements source.Watcher.
@@ -57,11 +59,18 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 		}
 	}
 	all := make([]source.State, len(parts))
-	for i, end := range w.s.ends(ctx, parts) {
+	ends := w.s.endsAndWaiting
+	if w.skipsWaiting {
+		ends = w.s.ends
+	}
+	for i, end := range ends(ctx, parts) {
 		all[i] = w.catalog.State(parts[i].tp.Topic, end, w.s.newFetcher(parts[i]))
 	}
 	return all, nil
 }
+
+// SkipLogEnds lets the next calls of Logs leave out the offsets that wait for open transactions, or have them again.
+func (w *watcher) SkipLogEnds(skips bool) { w.skipsWaiting = skips }
 
 // ends returns an End for each of some partitions, which must be sorted by topic. It sends two requests to each leader,
 // however many partitions that has.
@@ -117,7 +126,7 @@ func (s *Store) topicEnds(ctx context.Context, name string) ([]tree.End, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.ends(ctx, t.partitions()), ctx.Err()
+	return s.endsAndWaiting(ctx, t.partitions()), ctx.Err()
 }
 
 // noteEnds tells the partitions where their logs start and end, and how long the leader has taken to say so.

@@ -185,7 +185,7 @@ func (r *replica) stableOffset() (int64, error) {
 }
 
 func (l *Log) OffsetForTime(at int64) (offset, timestamp int64, err error) {
-	found, err := l.files().OffsetForTime(at)
+	found, err := l.files().AnyOffsetForTime(at)
 	if l.set.skipCorrupt && found.Offset < 0 {
 		return 0, 0, logstore.ErrNoRecord
 	}

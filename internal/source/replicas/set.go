@@ -99,6 +99,7 @@ func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err er
 			err = errors.Join(err, s.Close())
 		}
 	}()
+	opts.Isolation = logstore.ReadUncommitted // each client has its own
 	opts.IndexMemory = max(32<<20/int64(len(stores)), 4<<20)
 	for _, dirs := range stores {
 		if len(stores) > 1 {

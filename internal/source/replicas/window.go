@@ -147,5 +147,10 @@ func (w *window) EndOffset() int64 {
 // NewestSnapshot implements txn.Log. A snapshot would hide the transactions that ended before it.
 func (*window) NewestSnapshot([]*segment.Segment) ([]index.ProducerEntry, int) { return nil, 0 }
 
+// SnapshotAtEnd implements txn.Log, as NewestSnapshot does.
+func (*window) SnapshotAtEnd([]*segment.Segment) (_ []index.ProducerEntry, offset, pos int64, ok bool) {
+	return nil, 0, 0, false
+}
+
 // CountCorruption implements txn.Log.
 func (w *window) CountCorruption(err error) { w.log.CountCorruption(err) }

@@ -36,6 +36,8 @@ const (
 	// LinesFile takes values, and BatchFile record batches.
 	LinesFile = "write"
 	BatchFile = "write.batch"
+	// StableEndFile has the last stable offset. It exists only if the partition's views may go on behind an open transaction.
+	StableEndFile = "last-stable-offset"
 	// NewestFile has a list of activity.Records.
 	NewestFile = "newest.json"
 	// FetchFile is in the mount of a cluster, which has no RawDir. The position of the first read is the offset to fetch.

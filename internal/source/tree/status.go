@@ -20,6 +20,8 @@ type Status struct {
 	LogDirs  []string  `json:"logDirs"`
 	Writable bool      `json:"writable"`
 	Started  time.Time `json:"started"`
+	// Stopped is set if no process writes to the log directories, so that their open transactions count as aborted.
+	Stopped bool `json:"stopped,omitzero"`
 	// Isolation and OnCorrupt are the mount's flags with these names.
 	Isolation string `json:"isolation"`
 	OnCorrupt string `json:"onCorrupt"`
@@ -177,6 +179,8 @@ type End struct {
 	// Start is the log start offset, and Offset the end.
 	Start  int64 `json:"start"`
 	Offset int64 `json:"offset"`
+	// Waiting is how many offsets after the end wait for an open transaction.
+	Waiting int64 `json:"waiting,omitzero"`
 	// Truncations has the new end of the log for each truncation that the store has seen, oldest first.
 	Truncations []int64 `json:"truncations,omitempty"`
 	// Error is the reason if Offset is unknown. If Temporary is set, another attempt may succeed.
