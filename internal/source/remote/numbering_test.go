@@ -6,10 +6,13 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
+	"klogfs/logstore/textfile"
 )
 
 // numbering returns the numbering of a text, as a stat finds it without measuring a long one.
@@ -94,4 +97,41 @@ func TestNumberingOfLongText(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Both isolation levels number a text alike, unless it has aborted records. A reader that has got the common numbering of a long
+// text can't begin behind those.
+func TestNumberingWithAbortedRecords(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newFakeCluster()
+		committed, uncommitted := source.Options{HistoryDir: t.TempDir()}, source.Options{}
+		uncommitted.Isolation = logstore.ReadUncommitted
+		text := c.fill(100, 1000)
+		plain := numbering(t, c.open(t, uncommitted), logstore.Everything())
+		if numbering(t, c.open(t, committed), logstore.Everything()) != plain {
+			t.Error("without transactions, the isolation levels have different numberings")
+		}
+		c.aborted = []cluster.Aborted{{ProducerID: 1, FirstOffset: c.end()}}
+		c.add(batch.BuilderOptions{Producer: &batch.Producer{ID: 1}, Transactional: true}, 1, "aborted")
+		c.add(batch.BuilderOptions{Producer: &batch.Producer{ID: 1}, Transactional: true, Control: true}, 1, "abort")
+		c.fill(100, 1000)
+		p := c.open(t, committed)
+		all := p.text(logstore.FormatValues, logstore.Everything())
+		f := textfile.OpenText(all)
+		defer f.Close()
+		if _, err := f.SizeContext(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		first, err := all.Numbering(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = f.ReadContext(t.Context(), int64(len(text))+1, 100)
+		if first == plain && !errors.Is(err, syscall.ESTALE) {
+			t.Errorf("with the old numbering, a read behind the aborted record returns %v", err)
+		}
+		if numbering(t, p, logstore.Everything()) == plain || numbering(t, c.open(t, committed), logstore.Everything()) == plain {
+			t.Error("the text without the aborted record has the old numbering")
+		}
+	})
 }
