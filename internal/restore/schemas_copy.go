@@ -59,7 +59,7 @@ func (c *schemaCheck) copyCommand(all findings, name string) string {
 		flags = append(flags, "--keep-partition")
 	}
 	slices.Sort(flags)
-	return fmt.Sprintf("klogfs cat --isolation read_committed --format jsonl %s %s | ", c.catArguments(), t.oldName) +
+	return fmt.Sprintf("klogfs cat --format jsonl %s %s | ", c.catArguments(), t.oldName) +
 		fmt.Sprintf("klogfs produce --format jsonl %s %s %s", strings.Join(slices.Compact(flags), " "), c.r.Schemas.Target, name)
 }
 

@@ -26,7 +26,7 @@ func (r *replay) refuseWritten(partitions []string) error {
 	}
 	for _, p := range r.parts {
 		if p.topic.Again && p.source.Records > 0 {
-			return Refuse("%s: %s, for example: klogfs cat --isolation read_committed --format jsonl -p %d --offset %d %s %s | "+
+			return Refuse("%s: %s, for example: klogfs cat --format jsonl -p %d --offset %d %s %s | "+
 				"klogfs produce --format jsonl -p %[3]d kafka://HOST:PORT %[7]s", what, r.journal.StartOver(),
 				p.Partition, max(p.Mark.Next, p.source.Fresh), usertext.ShellPath(location.Show(r.journal.Backup[0]))+r.SourceFlags, p.topic.OldName, p.Topic)
 		}
