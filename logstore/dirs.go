@@ -208,7 +208,7 @@ func (s *Store) missingDir() error {
 	for name, record := range s.catalog.records() {
 		for i, id := range record.Dirs {
 			given := slices.ContainsFunc(s.dirs, func(d *logdir.Dir) bool { return d.ID == id })
-			if tp := (layout.TopicPartition{Topic: name, Partition: int32(i)}); !given && s.catalog.partition(tp) == nil {
+			if tp := (layout.TopicPartition{Topic: name, Partition: int32(i)}); !given && s.catalog.partition(tp) == nil && s.shows(name) {
 				return fmt.Errorf("%s is in a log directory that was not given (directory.id %s): give all of the store's log directories, and check that their disks are mounted: %w",
 					tp, id, ErrMissingDir)
 			}

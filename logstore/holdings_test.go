@@ -217,3 +217,38 @@ func TestHoldingsOfChangingStore(t *testing.T) {
 	done()
 	reading.Wait()
 }
+
+// The marker file of raw/ counts no partition that raw/ doesn't show yet, or its reader would find that missing.
+func TestRawMarkerWhileTopicGrows(t *testing.T) {
+	s := teststore.Open(t, t.TempDir(), logstore.Options{})
+	teststore.NewTopic(t, s, "t", nil)
+	check := func() error {
+		file, err := s.RootFile(layout.MarkerFile)
+		if err != nil {
+			return err
+		}
+		marker, err := layout.ParseStoreMetadata(file.Content)
+		if err != nil {
+			return err
+		}
+		_, err = s.FindPartition(layout.TopicPartition{Topic: "t", Partition: marker.Topics["t"].Partitions - 1})
+		return err
+	}
+	growing, done := context.WithCancel(t.Context())
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for growing.Err() == nil {
+			if err := check(); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for count := range int32(fixture.SoakSize(20, 200)) {
+		if err := s.GrowTopic("t", count+2); err != nil {
+			t.Error(err)
+		}
+	}
+	done()
+	reading.Wait()
+}
