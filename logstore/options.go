@@ -33,6 +33,9 @@ type Options struct {
 	// MustExist makes Open return ErrNotLogDir if a directory is missing or empty. Otherwise, Open
 	// creates a log directory there.
 	MustExist bool
+	// MustBeWhole makes Open return ErrMissingDir if the directory of a partition is gone. Otherwise, a writable store
+	// creates an empty partition in its place.
+	MustBeWhole bool
 	// Topics, if not nil, tells which topics a store with ReadOnly shows. It doesn't open the others, which saves
 	// time if there are thousands.
 	Topics func(name string) bool

@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"runtime"
@@ -184,6 +185,9 @@ func (s *Store) restoreMissing(name string, record *layout.Topic) error {
 	for i := range record.Partitions {
 		tp := layout.TopicPartition{Topic: name, Partition: i}
 		p := s.catalog.partition(tp)
+		if p == nil && s.opts.MustBeWhole {
+			return fmt.Errorf("the store lacks %s: put its directory back, or make it an empty partition with klogfs recover: %w", tp, ErrMissingDir)
+		}
 		if p == nil {
 			s.log.Warn("the directory of a partition is missing, creating an empty partition", slog.String("partition", tp.String()))
 			created, err := s.createPartitions(name, i, i+1, *record)

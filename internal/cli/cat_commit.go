@@ -50,6 +50,7 @@ func withCatSource(c *cli.Context, from open.Address, opts source.Options, actio
 // withLockedStore is like withCatSource, for log directories that take commits.
 func withLockedStore(c *cli.Context, from open.Address, opts source.Options, action func(source.Source) error) error {
 	opts.MustExist = true
+	opts.MustBeWhole = true
 	opts.Topics = nil // a store that is written must know all its topics
 	return withSource(c, from, opts, func(in source.Source) error {
 		if opts.Follow {

@@ -12,8 +12,8 @@ import (
 )
 
 // Passed is an open transaction that counts as aborted, because nobody was writing to the log when a reader came to it.
-// Otherwise it would hide all later records for good. If the writer comes back, readers go no further than they could
-// before, until the transaction ends. If it is committed, what they have read lacks its records.
+// Otherwise it would hide all later records for good. If the writer comes back, those readers go no further than they
+// could before, until the transaction ends. If it is committed, what they have read lacks its records.
 type Passed struct {
 	// First is the offset of its first batch.
 	First     int64
@@ -84,6 +84,10 @@ func (p *Log) PassedOffsets() (firsts []int64) {
 	slices.Sort(firsts)
 	return firsts
 }
+
+// IsResumed reports whether readers pass a transaction although the writer is back. New readers should then stop there, as they
+// would if nobody had passed it.
+func (p *Log) IsResumed() bool { return p.passed.Load() != nil && p.Shared.HasWriter(p.Dir) }
 
 // HasPassed reports whether readers have ever passed a transaction.
 func (p *Log) HasPassed() bool { return p.hasPassed.Load() }

@@ -27,7 +27,11 @@ func (v *Views) generation(from int64) generation {
 // Generation returns a number that views of the same records share as long as their positions are the same. It is
 // valid until the store is closed.
 func (v *View) Generation() uint64 {
-	return fingerprint.Of(v.generation.start, v.generation.replaced, int64(v.format.Edition()))
+	number := fingerprint.Of(v.generation.start, v.generation.replaced, int64(v.format.Edition()))
+	if v.selection.isStable() {
+		return ^number
+	}
+	return number
 }
 
 // Numbering returns a number that changes when records get other positions in the text, but not when the log

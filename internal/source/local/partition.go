@@ -132,6 +132,7 @@ type localOffsets struct{ *partition.Offsets }
 func (o localOffsets) Next(context.Context) bool { return o.Offsets.Next() }
 
 func (p localPartition) Select(f logstore.Format, only logstore.Selection) source.Text {
+	only.IsStable = only.IsStable || p.Files().IsResumed()
 	return localText{p.Partition.Select(f, only)}
 }
 

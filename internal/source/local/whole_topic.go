@@ -56,6 +56,7 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, only logsto
 	}
 	log := p.Files()
 	truncation := log.LastTruncation()
+	only.IsStable = only.IsStable || log.IsResumed()
 	end, err := readableEnd(log, !isOpening, only.IsStable)
 	if err == nil && !only.IsStable {
 		end, err = log.ReadableEndSince(only.Since, end)
