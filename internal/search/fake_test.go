@@ -60,7 +60,7 @@ func (s *fakeSource) Logs(context.Context) (all []source.State, _ error) {
 		return nil, s.err
 	}
 	for _, l := range s.logs {
-		all = append(all, source.State{Reader: l, TopicPartition: l.TopicPartition, End: l.end(), Err: l.err})
+		all = append(all, source.State{Reader: l, TopicPartition: l.TopicPartition, End: l.end(), LogEnd: l.end(), Err: l.err})
 	}
 	return all, nil
 }
@@ -90,6 +90,10 @@ func (l *fakeLog) OffsetForTime(_ context.Context, timestamp int64) (int64, erro
 }
 
 func (*fakeLog) ReadAhead(context.Context, int) {}
+
+func (*fakeLog) OpenTransactions(_ context.Context, of source.State, _ int64) (source.OpenTransactions, error) {
+	return source.OpenTransactions{End: of.End}, nil
+}
 
 func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
 	first := sort.Search(len(l.batches), func(i int) bool { return header(l.batches[i]).LastOffset() >= only.From })

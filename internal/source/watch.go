@@ -46,7 +46,7 @@ type State struct {
 type Reader interface {
 	// LogStartOffset returns the first offset.
 	LogStartOffset(ctx context.Context) (int64, error)
-	// OffsetForTime is like that of a Log.
+	// OffsetForTime is like that of a Log, but may name an earlier record that Read leaves out, or one at or after State.End.
 	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
 	// Read returns the first part of the selected records, with about size bytes. They must end at State.End or before.
 	// It leaves as much work as it can to Part.Batches, which can run beside the next call.
@@ -91,6 +91,9 @@ type Part struct {
 	// Batches decodes the batches with d. It yields an error for each one that it can't decode, and the loop can continue.
 	// It may be used only once, and the records are valid only within the loop.
 	Batches func(d *batch.Decoding) iter.Seq2[*batch.Records, error]
+	// IsCut, if not nil, reports whether Batches has ended early at an open transaction. The records of later parts wait for
+	// that, too. So a caller that reads parts side by side must drop them.
+	IsCut func() bool
 }
 
 // AwaitLogs returns the logs of a Watcher when all are available, or after a timeout.

@@ -40,7 +40,7 @@ func (p *Log) SpanFrom(offset, since, size int64) (Span, error) {
 
 // Batches decodes the batches that have offsets from one up to another, which must not be above the readable end. It
 // leaves out those that readers don't see, and those for which skip returns true. The records are valid until the loop
-// continues. For damage, it yields an error, and the loop can continue.
+// continues. For damage, it yields an error, and the loop can continue. The last error may be ErrEndFell.
 func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
 	return func(yield func(*batch.Records, error) bool) {
 		d := batch.NewDecodingFor(ctx)
@@ -88,6 +88,8 @@ func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, skip func(*batch.
 		}
 		if c.Err != nil {
 			yield(nil, c.Err)
+		} else if c.End < to {
+			yield(nil, ErrEndFell)
 		}
 	}
 }

@@ -15,6 +15,8 @@ var (
 	ErrLost = errors.New("records were lost at the end of the log")
 	// ErrEndMoved is returned if records must begin at an offset at which the log doesn't end.
 	ErrEndMoved = errors.New("the log has another end offset")
+	// ErrEndFell is returned after the last batch if a reader has met an open transaction below its end. See ReadableEnd.
+	ErrEndFell = errors.New("the other records wait for an open transaction")
 )
 
 // Errors of deleting records.

@@ -94,10 +94,15 @@ func (p *Log) MayPass() bool { return p.HasPassed() || p.ReadsCommitted() && p.a
 // plainRange is some offsets without a batch of a transaction, until the log is shortened again.
 type plainRange struct{ from, to, shortened int64 }
 
-// ReadableEndAfter is like ReadableEnd, but no reader of the offsets from one up to another will make it fall. It is for
-// callers that read parts of the log side by side.
+// ReadableEndAfter is like ReadableEnd, but no reader of the offsets from one up to another will make it fall.
 func (p *Log) ReadableEndAfter(from, to int64) (int64, error) {
 	if !p.mayFall() {
+		return p.ReadableEnd()
+	}
+	if base, _ := p.lastSegment(); from <= base { // a snapshot saves reading the earlier segments
+		if _, err := p.StableEnd(); err != nil {
+			return 0, err
+		}
 		return p.ReadableEnd()
 	}
 	plain := plainRange{from, from, p.TimesShortened()}

@@ -204,14 +204,14 @@ func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error)
 	return found.Offset, err
 }
 
-// Read implements source.Reader. It decodes nothing, so all cores can read one log.
+// Read implements source.Reader. It only looks at the indexes, so all cores can read one log.
 func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
 	span, err := l.log.SpanFrom(only.From, only.Since, int64(max(size, 1)))
 	if err != nil {
 		return source.Part{}, err
 	}
 	to := min(span.Next, only.To)
-	end, err := l.log.ReadableEndAfter(span.From, to)
+	end, err := l.log.ReadableEnd()
 	if end < min(to, l.log.EndOffset()) { // the rest waits for an open transaction
 		to = max(end, span.From)
 		span.Next = only.To
@@ -219,11 +219,30 @@ func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (sour
 			span.Next = to
 		}
 	}
-	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
-		return l.log.DecodeBatches(d, span.From, to, only.ExcludesBatch)
-	}
-	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}, err
+	part := &dirPart{log: l.log, from: span.From, to: to, only: only}
+	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: part.batches, IsCut: part.isCut}, err
 }
+
+// dirPart has the functions of a source.Part.
+type dirPart struct {
+	log      *partition.Log
+	from, to int64
+	only     logstore.Selection
+	endFell  bool
+}
+
+func (p *dirPart) batches(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
+	return func(yield func(*batch.Records, error) bool) {
+		for records, err := range p.log.DecodeBatches(d, p.from, p.to, p.only.ExcludesBatch) {
+			p.endFell = errors.Is(err, partition.ErrEndFell)
+			if p.endFell || !yield(records, err) {
+				return
+			}
+		}
+	}
+}
+
+func (p *dirPart) isCut() bool { return p.endFell }
 
 // OpenTransactions implements source.Reader.
 func (l dirLog) OpenTransactions(_ context.Context, of source.State, from int64) (open source.OpenTransactions, err error) {
@@ -233,8 +252,8 @@ func (l dirLog) OpenTransactions(_ context.Context, of source.State, from int64)
 	if err := of.Truncation.CheckCommits(l.log.Name(), of.End); err != nil {
 		return open, err
 	}
-	if open.End < of.LogEnd {
-		open.Waiting = of.LogEnd - open.End
+	if logEnd := min(of.LogEnd, l.log.EndOffset()); open.End < logEnd { // the log may have been truncated
+		open.Waiting = logEnd - open.End
 		open.Since = l.log.TimestampAt(open.End)
 	}
 	open.LeftOut, err = l.log.CountPassed(from, of.End)

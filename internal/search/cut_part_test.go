@@ -1,0 +1,68 @@
+package search_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"klogfs/batch"
+	"klogfs/internal/source"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
+)
+
+// openInLongLog returns a running broker whose log is too long to be searched for transactions first. The first one is open
+// at the offset 100. It also returns the end of the log.
+func openInLongLog(t *testing.T) (*teststore.Broker, source.Source, int64) {
+	t.Helper()
+	const end = 3000
+	after := testbatch.Log(t, 101, end, strings.Repeat("b", 100))
+	b := teststore.NewBroker(t, slices.Concat(testbatch.Log(t, 0, 100, "a"), testbatch.Txn(t, 100, 7, 1), after))
+	return b, openDirs(t, b.Dir, logstore.Options{HasWriter: func(string) bool { return true }}), end
+}
+
+// A search ends at an open transaction that it meets, although it has begun to read later parts.
+func TestPartsBehindOpenTransaction(t *testing.T) {
+	const report = "p: 2900 offsets wait for a transaction"
+	_, src, _ := openInLongLog(t)
+	run(t, withParts(src, 1), allValues()).check(t, testbatch.Lines(0, 100, "a"), nil, report)
+
+	_, src, _ = openInLongLog(t)
+	opts := allValues()
+	opts.Printer = nil
+	counted := run(t, withParts(src, 1), opts)
+	counted.check(t, "", nil, report)
+	if counted.found != 100 {
+		t.Errorf("counted %d records, want 100", counted.found)
+	}
+}
+
+// If the transaction is committed just after a part has ended at it, the output must not go on with the next part.
+func TestCommitAfterCutPart(t *testing.T) {
+	b, src, end := openInLongLog(t)
+	read := func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
+		part, err := log.Read(ctx, only, 1)
+		if err != nil || only.From > 100 || part.Next <= 100 {
+			return part, err
+		}
+		d := batch.NewDecoding()
+		defer d.Release()
+		for _, err := range part.Batches(d) { // meets the transaction before the next part is read
+			if err != nil {
+				return part, err
+			}
+		}
+		only.To = 100
+		before, err := log.Read(ctx, only, 1)
+		if err != nil {
+			return part, err
+		}
+		part.Batches = before.Batches
+		b.Append(0, testbatch.Marker(t, end, 7, batch.ControlCommit))
+		_, err = src.Watch(source.Topics{"*"}).Logs(ctx) // makes the store notice
+		return part, err
+	}
+	run(t, &wrapper{Source: src, read: read}, allValues()).check(t, testbatch.Lines(0, 100, "a"), nil)
+}
