@@ -38,9 +38,9 @@ func (s *Store) newFetcher(p *Partition) *fetcher {
 	return &fetcher{p: p, share: trafficShare{seen: s.searchedBytes.Load()}}
 }
 
-// OffsetForTime implements fetched.Fetcher.
+// OffsetForTime implements fetched.Fetcher. It saves the fetch that would tell whether the record is aborted.
 func (f *fetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
-	offset, err := f.p.OffsetForTime(ctx, timestamp)
+	offset, err := f.p.anyOffsetForTime(ctx, timestamp)
 	if errors.Is(err, source.ErrTimeout) || errors.Is(err, source.ErrDenied) { // these lack the partition's name
 		err = fmt.Errorf("%s: %w", f.p.Name(), err)
 	}

@@ -16,6 +16,15 @@ import (
 
 // OffsetForTime returns the offset of the first record at or after a time in milliseconds since 1970, or ErrNoRecord.
 func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
+	offset, err := p.anyOffsetForTime(ctx, timestamp)
+	if err == nil && p.s.ReadsCommitted() && timestamp >= 0 {
+		return p.first(ctx, offset, logstore.Everything().To, timestamp)
+	}
+	return offset, err
+}
+
+// anyOffsetForTime is like OffsetForTime, but the record may be in an aborted or open transaction.
+func (p *Partition) anyOffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
 	p.topic.check(ctx, metadataAge)
 	offset, err := p.offsetSince(ctx, timestamp)
 	switch {
@@ -23,7 +32,7 @@ func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, 
 		return 0, err
 	case offset < 0:
 		return 0, fmt.Errorf("time %d of %s: %w", timestamp, p.Name(), logstore.ErrNoRecord)
-	case p.s.ReadsCommitted() || timestamp < 0: // the leader may name an aborted record, or the start of an empty log
+	case timestamp < 0: // the leader may name the start of an empty log
 		return p.first(ctx, offset, logstore.Everything().To, timestamp)
 	}
 	return offset, nil
