@@ -43,8 +43,8 @@ func (v *View) with(s Selection) *View {
 // The memory in bytes that a view takes: for itself, for each piece, and for each entry of a text
 // index.
 const (
-	viewSize  = 480
-	pieceSize = 512
+	viewSize  = 544
+	pieceSize = 544
 	entrySize = 16
 )
 
