@@ -17,6 +17,7 @@ import (
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
+	"klogfs/logstore/txn"
 )
 
 // pass reads log directories once.
@@ -42,9 +43,10 @@ type pass struct {
 // that is in use isn't reported but returned, because it may be a write in progress.
 func (p *pass) run(ctx context.Context, report func(Finding)) (suspects []Finding, err error) {
 	env := &partition.Env{
-		Segments: segment.NewShared(p.disk, time.Now, segment.Limits{}),
-		Log:      slog.New(slog.DiscardHandler),
-		Topic:    func(string) (layout.Topic, bool) { return layout.Topic{}, false },
+		Segments:  segment.NewShared(p.disk, time.Now, segment.Limits{}),
+		Log:       slog.New(slog.DiscardHandler),
+		Isolation: txn.ReadUncommitted,
+		Topic:     func(string) (layout.Topic, bool) { return layout.Topic{}, false },
 	}
 	defer env.Segments.Handles.Close()
 	if err := p.open(env); err != nil {
