@@ -19,19 +19,20 @@ var declaredDocuments = map[string]struct {
 	fields string
 	isList bool
 }{
-	"status.json":                {fields: "pid logDirs onCorrupt"},
-	"activity.json":              {fields: "elapsedNanoseconds kind"},
-	"topics/<topic>/status.json": {fields: "configError topicId"},
-	"topics/<topic>/ends.json":   {fields: "truncations topicId", isList: true},
-	"<partition>/status.json":    {fields: "exactSizes logEndOffset"},
-	"<partition>/newest.json":    {fields: "valueBytes offset", isList: true},
-	"<partition>/schema/<id>":    {fields: "schemaType schema error"},
-	"mirror: status.json":        {fields: "caughtUp partitions"},
-	"mirror: cluster.json":       {fields: "outdated acls"},
-	"mirror: mirror.json":        {fields: "groupsTopicId lastMissed"},
-	"serve: status.json":         {fields: "securityProtocol leaderless"},
-	"klogfs check --json":        {fields: "problem damage"},
-	"klogfs log-dirs --describe": {fields: "brokers version"},
+	"status.json":                   {fields: "pid logDirs onCorrupt"},
+	"activity.json":                 {fields: "elapsedNanoseconds kind"},
+	"topics/<topic>/status.json":    {fields: "configError topicId"},
+	"topics/<topic>/ends.json":      {fields: "truncations topicId", isList: true},
+	"<partition>/status.json":       {fields: "exactSizes logEndOffset"},
+	"<partition>/newest.json":       {fields: "valueBytes offset", isList: true},
+	"<partition>/schema/<id>":       {fields: "schemaType schema error"},
+	"mirror: status.json":           {fields: "caughtUp partitions"},
+	"mirror: cluster.json":          {fields: "outdated acls"},
+	"mirror: mirror.json":           {fields: "groupsTopicId lastMissed"},
+	"serve: status.json":            {fields: "securityProtocol leaderless"},
+	"klogfs check --json":           {fields: "problem damage"},
+	"klogfs groups describe --json": {fields: "currentOffset consumerId"},
+	"klogfs log-dirs --describe":    {fields: "brokers version"},
 }
 
 // shape is the JSON that a Go type is encoded as.

@@ -65,7 +65,7 @@ func checkRestore(t *testing.T, dir, backup string) {
 			want[name] = content
 		}
 	}
-	m := current.mount(t, dir, "restored")
+	m := current.mount(t, dir, "--isolation "+uncommitted+" restored")
 	want.compare(t, "restored", m.contents())
 	m.stop()
 }
