@@ -150,9 +150,15 @@ func appendFetched(t *testing.T, log *partition.Log, data []byte) {
 	orFail(t, log.AppendFetched(&f))
 }
 
+// openBucketReader opens a bucket whose mirror runs.
 func openBucketReader(t *testing.T, d disk.FS) *logstore.Store {
 	t.Helper()
-	s, err := logstore.Open([]string{bucketDir}, logstore.Options{Disk: d, ReadOnly: true, Isolation: logstore.ReadCommitted})
+	return openBucketState(t, d, true)
+}
+
+func openBucketState(t *testing.T, d disk.FS, hasWriter bool) *logstore.Store {
+	t.Helper()
+	s, err := logstore.Open([]string{bucketDir}, logstore.Options{Disk: d, ReadOnly: true, HasWriter: func(string) bool { return hasWriter }})
 	orFail(t, err)
 	t.Cleanup(func() { orFail(t, s.Close()) })
 	return s

@@ -53,6 +53,7 @@ func runBucketModel(t *testing.T, seed uint64) {
 		state := steady.state()
 		wantNoDamage(t, state.clone())
 		wantSameReads(t, follower, steady, state)
+		wantSameStoppedReads(t, state.clone())
 		restarted = restartMirror(t, restarted, l.rng.IntN(2) == 0)
 		wantSameFiles(t, state.Disk, restarted.bucket.Disk)
 		if !maps.Equal(steady.log().LastRecords(), restarted.log().LastRecords()) || !maps.Equal(steady.log().Txns.Open(), restarted.log().Txns.Open()) {
@@ -208,5 +209,15 @@ func wantSameReads(t *testing.T, follower *logstore.Store, writer *bucketMirror,
 		if got := listRecords(t, p); !slices.Equal(got, wantRecords) {
 			t.Fatalf("the records are\n%q, not\n%q (follower: %t)", got, wantRecords, s == follower)
 		}
+	}
+}
+
+// wantSameStoppedReads compares readers that go on behind open transactions.
+func wantSameStoppedReads(t *testing.T, state *fakeBucket) {
+	t.Helper()
+	want := listRecords(t, firstPartition(t, openBucketState(t, state.Disk, false)))
+	got := listRecords(t, firstPartition(t, openBucketState(t, state, false)))
+	if !slices.Equal(got, want) {
+		t.Fatalf("without a mirror, the records are\n%q, not\n%q", got, want)
 	}
 }

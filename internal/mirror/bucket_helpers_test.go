@@ -203,7 +203,7 @@ func (w *bucketWorld) readState(number int64, f func(*state)) {
 	w.must(err)
 	defer d.Close()
 	s := &state{disk: d, number: number}
-	s.Store, err = logstore.Open([]string{d.Dir()}, logstore.Options{Disk: d, ReadOnly: true, ByHand: true})
+	s.Store, err = logstore.Open([]string{d.Dir()}, logstore.Options{Disk: d, ReadOnly: true, ByHand: true, Isolation: logstore.ReadUncommitted})
 	w.must(err)
 	defer s.Close()
 	s.status, err = status.Read(d, d.Dir())

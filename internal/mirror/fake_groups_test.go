@@ -161,7 +161,7 @@ func (w *world) deleteOffsets(group, topic string) {
 // open calls a function with a log directory, as another process sees it.
 func (w *world) open(dir string, f func(*logstore.Store)) {
 	w.t.Helper()
-	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true})
+	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true, Isolation: logstore.ReadUncommitted})
 	w.must(err)
 	defer s.Close()
 	f(s)

@@ -178,10 +178,11 @@ func (w *world) produce(l *fakeLog, words string) {
 	}
 }
 
-// read calls a function with a partition of a log directory, as another process sees it.
+// read calls a function with a partition of a log directory, as another process sees it. A mirror must have all records,
+// whatever became of their transactions.
 func (w *world) read(dir, name string, f func(*logstore.Partition)) {
 	w.t.Helper()
-	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true})
+	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true, Isolation: logstore.ReadUncommitted})
 	w.must(err)
 	defer s.Close()
 	if s.Writable() {

@@ -79,6 +79,7 @@ func openStore(t testing.TB, dir string, opts options) *testStore {
 		}),
 		Log: log, Isolation: opts.isolation, Removed: new(RemovalCounters), Done: make(chan struct{}),
 		Topic:            func(string) (layout.Topic, bool) { return layout.Topic{Adopted: opts.adopted}, true },
+		HasWriter:        func(*logdir.Dir) bool { return true },
 		FlushLater:       func(*Log) {},
 		WriteCheckpoints: s.writeCheckpoints,
 	}

@@ -19,8 +19,8 @@ import (
 // committed records get.
 func TestStableOffset(t *testing.T) {
 	logs := fixture.Unpack(t, "logs")
-	s := openStore(t, logs, options{readOnly: true})
-	committed := openStore(t, logs, options{readOnly: true, isolation: txn.ReadCommitted})
+	s := openStore(t, logs, options{readOnly: true, isolation: txn.ReadUncommitted})
+	committed := openStore(t, logs, options{readOnly: true})
 	files, err := os.ReadDir(logs)
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +77,7 @@ func TestStableOffsetFollows(t *testing.T) {
 func TestStableOffsetAtLogStart(t *testing.T) {
 	dir := t.TempDir()
 	topic := map[string]string{"segment.bytes": "200"}
-	s := openStore(t, dir, options{topic: topic})
+	s := openStore(t, dir, options{topic: topic, isolation: txn.ReadUncommitted})
 	p := s.log(t, "t-0")
 	opts := batch.BuilderOptions{Transactional: true, Producer: &batch.Producer{ID: 7}}
 	raw := newBatch(t, opts, testNow, "open")
@@ -105,23 +105,26 @@ func TestStableOffsetAtLogStart(t *testing.T) {
 		}
 	}
 	check(s)
-	check(openStore(t, dir, options{readOnly: true}))
+	check(openStore(t, dir, options{readOnly: true, isolation: txn.ReadUncommitted}))
 	closeStore(t, s)
 	check(openStore(t, dir, options{topic: topic, isolation: txn.ReadCommitted}))
 	check(openStore(t, dir, options{readOnly: true, isolation: txn.ReadCommitted}))
 }
 
 // TestAwaitEarlierTransactions checks that AwaitTransactions also reads what comes before the snapshot where
-// StableOffset begins.
+// StableOffset begins, but only if the log shows a sign of transactions.
 func TestAwaitEarlierTransactions(t *testing.T) {
-	dir := testbatch.Broker(t, map[int64][]byte{0: testbatch.Values(t, 0, 1, "a", "b"), 2: testbatch.Values(t, 2, 1, "c")})
-	fixture.WriteFile(t, filepath.Join(dir, "p-0", layout.SegmentFile(2, layout.SuffixProducers)), index.AppendProducers(nil, nil))
-	p := openStore(t, dir, options{readOnly: true, isolation: txn.ReadCommitted}).log(t, "p-0")
-	if _, err := p.StableOffset(); err != nil || !p.Txns.IsBehind(0) {
-		t.Fatalf("StableOffset has read the whole log, %v", err)
-	}
-	if err := p.AwaitTransactions(t.Context()); err != nil || p.Txns.IsBehind(0) {
-		t.Errorf("AwaitTransactions hasn't read the whole log, %v", err)
+	for hasTransaction, last := range map[bool][]byte{false: testbatch.Values(t, 2, 1, "c"), true: testbatch.Txn(t, 2, 7, 1)} {
+		dir := testbatch.Broker(t, map[int64][]byte{0: testbatch.Values(t, 0, 1, "a", "b"), 2: last})
+		fixture.WriteFile(t, filepath.Join(dir, "p-0", layout.SegmentFile(2, layout.SuffixProducers)), index.AppendProducers(nil, nil))
+		p := openStore(t, dir, options{readOnly: true}).log(t, "p-0")
+		if _, err := p.StableOffset(); err != nil || !p.Txns.IsBehind(0) {
+			t.Fatalf("StableOffset has read the whole log, %v", err)
+		}
+		err := p.AwaitTransactions(t.Context())
+		if hasReadAll := !p.Txns.IsBehind(0); err != nil || hasReadAll != hasTransaction {
+			t.Errorf("with a transaction: %t; AwaitTransactions has read the whole log: %t, %v", hasTransaction, hasReadAll, err)
+		}
 	}
 }
 

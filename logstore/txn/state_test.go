@@ -57,6 +57,10 @@ func (l *testLog) NewestSnapshot(segs []*segment.Segment) ([]index.ProducerEntry
 	return nil, 0
 }
 
+func (*testLog) SnapshotAtEnd([]*segment.Segment) (_ []index.ProducerEntry, offset, pos int64, ok bool) {
+	return nil, 0, 0, false
+}
+
 // addSegment adds a segment with these bytes, which ends at an offset.
 func (l *testLog) addSegment(t *testing.T, log []byte, end int64) {
 	t.Helper()

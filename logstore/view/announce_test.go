@@ -18,8 +18,8 @@ import (
 	"klogfs/logstore/txn"
 )
 
-// TestAnnounceWhileReadingTransactions checks that a look at a broker's log doesn't wait until it is known
-// which records are committed.
+// TestAnnounceWhileReadingTransactions checks that a look at a broker's log with transactions doesn't wait until
+// it is known which records are committed.
 func TestAnnounceWhileReadingTransactions(t *testing.T) {
 	fixture.Synctest(t, announceWhileReadingTransactions)
 }
@@ -29,6 +29,8 @@ func announceWhileReadingTransactions(t *testing.T) {
 	l := newStore(d).open(t, "t", true, map[string]string{"segment.bytes": "20000"})
 	line := strings.Repeat("x", 99)
 	const text = 400 * 100
+	l.appendBatch(t, inTxn(t, 1, 0, "aborted"))
+	l.appendBatch(t, testbatch.Marker(t, 0, 1, batch.ControlAbort))
 	for range 400 {
 		l.append(t, line)
 	}
@@ -42,7 +44,7 @@ func announceWhileReadingTransactions(t *testing.T) {
 		return nil
 	}
 	s := newStore(d)
-	s.env.Isolation, s.opts.MeasureAtOnce = txn.ReadCommitted, 1
+	s.opts.MeasureAtOnce = 1
 	v := s.open(t, "t", false, nil).View(format.Values)
 	closed := make(chan struct{})
 	gate.Store(&closed)

@@ -59,7 +59,7 @@ func newHistory(t *testing.T, random *rand.Rand) *history {
 	writeFile(t, h.disk, segmentPath(0), nil)
 	s := newStore(h.disk)
 	if random.IntN(2) == 0 {
-		s.env.Isolation = txn.ReadCommitted
+		s.env.Isolation = txn.ReadUncommitted
 	}
 	if random.IntN(2) == 0 {
 		h.selection.From, h.selection.To = random.Int64N(8), 10+random.Int64N(50)

@@ -17,7 +17,7 @@ import (
 )
 
 // TestCacheDir checks that the text indexes of a broker's log are saved in the cache directory, and used until the log
-// changes. With read_committed, the directory also has those of a store.
+// changes.
 func TestCacheDir(t *testing.T) {
 	for _, isolation := range []txn.Isolation{txn.ReadUncommitted, txn.ReadCommitted} {
 		t.Run(isolation.String(), func(t *testing.T) { checkCacheDir(t, isolation) })

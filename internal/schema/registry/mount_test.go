@@ -24,7 +24,7 @@ func TestSchemasOfMount(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(dir, "1"), []byte(`{"schemaType":"AVRO","schema":"the text"}`))
 	fixture.WriteFile(t, filepath.Join(dir, "2"), []byte(`{"error":"the reason"}`))
 	fixture.WriteFile(t, filepath.Join(dir, "3"), []byte(`{"schema":"the text","references":1}`))
-	fixture.WriteFile(t, filepath.Join(point, tree.StatusFile), []byte(`{"pid":1}`))
+	fixture.WriteFile(t, filepath.Join(point, tree.StatusFile), []byte(`{"pid":1,"isolation":"read_committed"}`))
 	m, err := mounted.Open(point, source.Options{})
 	must(t, err)
 	r := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler)})

@@ -107,7 +107,7 @@ func TestOverlookedRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
-				for _, isolation := range []logstore.Isolation{logstore.ReadUncommitted, logstore.ReadCommitted} {
+				for _, isolation := range []txn.Isolation{logstore.ReadUncommitted, logstore.ReadCommitted} {
 					c := newSearchedCluster(3)
 					c.emptiedAt = 2000
 					prepare(c)

@@ -96,8 +96,8 @@ func TestEndsWithOpenTransaction(t *testing.T) {
 	c := newFakeCluster()
 	c.fill(3, 10)
 	c.unstable = 10
-	checkEnd(t, c.open(t, source.Options{}), 30)
-	p := c.open(t, source.Options{Options: logstore.Options{Isolation: logstore.ReadCommitted}})
+	checkEnd(t, c.open(t, source.Options{Options: logstore.Options{Isolation: logstore.ReadUncommitted}}), 30)
+	p := c.open(t, source.Options{})
 	checkEnd(t, p, 20)
 	if got := p.s.describeLogs(t.Context(), []*Partition{p})[0]; got.End != 30 {
 		t.Errorf("describeLogs = %+v, want the end 30", got)

@@ -20,7 +20,6 @@ import (
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
 )
 
@@ -34,7 +33,7 @@ func markerBatch(t *testing.T, base, producer int64, version, kind int16) []byte
 }
 
 // TestReadCommitted checks that a reader of committed records gets no record of an aborted transaction, and none after the
-// start of the first open one. The log has several segments and markers of unknown types. As in Kafka, a marker of an unknown
+// start of the first open one while the broker runs. The log has several segments and markers of unknown types. As in Kafka, a marker of an unknown
 // type ends no transaction, and a later version is read as the first one.
 func TestReadCommitted(t *testing.T) {
 	const abort, commit, unknown = 0, 1, 9
@@ -49,7 +48,7 @@ func TestReadCommitted(t *testing.T) {
 	open := slices.Concat(testbatch.Txn(t, 15, 7, 1), testbatch.Values(t, 16, 1000, "v16"))
 	b := teststore.NewBroker(t, first)
 	b.Write(7, slices.Concat(second, open))
-	s := openStore(t, b.Dir, logstore.Options{ReadOnly: true, Isolation: txn.ReadCommitted})
+	s := openStore(t, b.Dir, logstore.Options{ReadOnly: true, HasWriter: func(string) bool { return true }})
 	p := teststore.Partition(t, s, "p-0")
 	committed := "v0\nv1\nv3\nv6\nv9\nv10\nv14\n"
 	if got := teststore.Text(t, p, format.Values); got != committed {
@@ -62,6 +61,11 @@ func TestReadCommitted(t *testing.T) {
 	if l, err := p.Latest(); err != nil || l.Offset != 14 {
 		t.Errorf("the latest is %d, %v", l.Offset, err)
 	}
+	stopped := teststore.Partition(t, openStore(t, b.Dir, logstore.Options{ReadOnly: true}), "p-0")
+	if got := teststore.Text(t, stopped, format.Values); got != committed+"v16\n" {
+		t.Errorf("without a broker values are %q", got)
+	}
+	checkReadable(t, stopped, 17, "v0 v1 v3 v6 v9 v10 v14 v16")
 
 	b.Write(7, slices.Concat(second, open, testbatch.Marker(t, 17, 7, abort), testbatch.Txn(t, 18, 8, 1)))
 	p = teststore.Partition(t, s, "p-0")
@@ -75,7 +79,7 @@ func TestReadCommitted(t *testing.T) {
 	}
 	checkReadable(t, p, 20, "v0 v1 v3 v6 v9 v10 v14 v16 v18")
 
-	all := teststore.Partition(t, openStore(t, b.Dir, logstore.Options{ReadOnly: true}), "p-0")
+	all := teststore.Partition(t, openStore(t, b.Dir, logstore.Options{ReadOnly: true, Isolation: txn.ReadUncommitted}), "p-0")
 	checkReadable(t, all, 20, "v0 v1 v2 v3 v6 v9 v10 v12 v14 v15 v16 v18")
 }
 
@@ -168,7 +172,7 @@ func TestCommittedWhileAppending(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := found
-		c := partition.Cursor{Log: p.Views.Log, Offset: next, End: end}
+		c := p.Views.Log.NewCursor(next, end)
 		for c.Next(func(r *batch.Record) {
 			if found++; string(r.Value) != "committed" {
 				t.Errorf("offset %d is %q", r.Offset, r.Value)

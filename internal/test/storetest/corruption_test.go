@@ -18,6 +18,7 @@ import (
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 // sample is the beginning of a log that a broker wrote.
@@ -27,6 +28,8 @@ type sample struct {
 	lasts  []int64
 	base   int64
 	first  int64 // offset
+	// isolation shows all records of the sample, which may end within a transaction.
+	isolation txn.Isolation
 }
 
 func takeSample(t *testing.T, file string, batches, maxBytes int) sample {
@@ -44,6 +47,9 @@ func takeSample(t *testing.T, file string, batches, maxBytes int) sample {
 			s.first = max(base, sc.Header().LeastOffset())
 		}
 		s.lasts = append(s.lasts, sc.Header().LastOffset())
+		if sc.Header().Attributes.Transactional() {
+			s.isolation = txn.ReadUncommitted
+		}
 	}
 	if len(s.lasts) < 3 {
 		t.Fatalf("%s has %d batches within %d bytes", file, len(s.lasts), maxBytes)
@@ -66,7 +72,7 @@ func (s *sample) batchWith(offset int64) int {
 // skips damage.
 func (s *sample) contents(t *testing.T, d *memdisk.Disk) (map[int64]string, string) {
 	t.Helper()
-	store := mustOpen(t, "/logs", logstore.Options{Disk: d, ReadOnly: true, SkipCorrupt: true})
+	store := mustOpen(t, "/logs", logstore.Options{Disk: d, ReadOnly: true, SkipCorrupt: true, Isolation: s.isolation})
 	defer teststore.Close(t, store)
 	p := teststore.Partition(t, store, "p-0")
 	all := map[int64]string{}

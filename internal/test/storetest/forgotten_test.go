@@ -14,13 +14,12 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/partition"
 )
 
 // pausedReaders read some records, call a function, and read on. They return at least the later text.
 var pausedReaders = map[string]func(t *testing.T, p *logstore.Partition, pause func()) string{
 	"cursor": func(t *testing.T, p *logstore.Partition, pause func()) (rest string) {
-		c := partition.Cursor{Log: p.Views.Log, End: p.EndOffset()}
+		c := p.Views.Log.NewCursor(0, p.EndOffset())
 		defer c.Close()
 		c.Next(func(*batch.Record) {})
 		pause()

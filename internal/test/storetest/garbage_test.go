@@ -217,8 +217,8 @@ func FuzzPartition(f *testing.F) {
 		fixture.WriteFile(t, filepath.Join(dir, "p-0", layout.EpochFile), epochs)
 		fixture.WriteFile(t, filepath.Join(dir, layout.LogStartFile), starts)
 		opts := logstore.Options{ReadOnly: true, DecodeBudget: 1 << 20}
-		if committed {
-			opts.Isolation = txn.ReadCommitted
+		if !committed {
+			opts.Isolation = txn.ReadUncommitted
 		}
 		s := openStore(t, dir, opts)
 		mustRead(t, s)

@@ -25,12 +25,13 @@ type Dir struct {
 	dir *logdir.Dir
 }
 
-// NewEnv returns what logs on a disk share. There are no topics, and no checkpoints are written.
+// NewEnv returns what logs on a disk share. There are no topics, no checkpoints are written, and brokers are running.
 func NewEnv(d disk.FS, log *slog.Logger, now func() time.Time) *partition.Env {
 	limits := segment.Limits{Files: 100, Indexes: 1 << 20, Decoded: 1 << 20, Budget: 64 << 20}
 	return &partition.Env{
 		Segments: segment.NewShared(d, now, limits), Log: log, Removed: new(partition.RemovalCounters), Done: make(chan struct{}),
 		Topic:            func(string) (layout.Topic, bool) { return layout.Topic{}, false },
+		HasWriter:        func(*logdir.Dir) bool { return true },
 		FlushLater:       func(*partition.Log) {},
 		WriteCheckpoints: func(*logdir.Dir) error { return nil },
 	}
