@@ -44,24 +44,24 @@ func testCatOfTable(t *testing.T, set *sourceSet) {
 		}
 		return text
 	}
-	const committed = "--isolation read_committed "
-	for _, name := range set.brokerSources(t, topic, keys*rounds) {
-		isMount := slices.ContainsFunc(set.sources, func(s *source) bool { return s.mount.point == name })
+	const uncommitted = "--isolation read_uncommitted "
+	for _, name := range set.brokerSources(t, topic, keys*rounds/2) {
+		mounted := slices.IndexFunc(set.sources, func(s *source) bool { return s.mount.point == name })
 		for _, c := range [][2]string{
-			{"--tail 3", lines(5, 47, 48, 49)},
-			{"--latest --where .value.key==7", lines(5, 7)},
-			{"-p 1 -o 26..28", lines(1, 1, 3)},
-			{committed + "--tail 3", lines(4, 47, 48, 49)},
-			{committed + "--tail 2 --where .value.round==0", lines(0, 48, 49)},
-			{committed + "--tail 1 --until 1750000400", lines(2, 49)},
-			{committed + "--latest --key ^[678]$", lines(4, 6, 8)},
-			{committed + "--latest --key ^7$ --until 1750000400", lines(2, 7)},
-			{committed + "--latest -c", fmt.Sprintln(keys - 1)},
-			{committed + "-p 0 -o -29", lines(4, 46, 48)},
+			{uncommitted + "--tail 3", lines(5, 47, 48, 49)},
+			{uncommitted + "--latest --where .value.key==7", lines(5, 7)},
+			{uncommitted + "-p 1 -o 26..28", lines(1, 1, 3)},
+			{"--tail 3", lines(4, 47, 48, 49)},
+			{"--tail 2 --where .value.round==0", lines(0, 48, 49)},
+			{"--tail 1 --until 1750000400", lines(2, 49)},
+			{"--latest --key ^[678]$", lines(4, 6, 8)},
+			{"--latest --key ^7$ --until 1750000400", lines(2, 7)},
+			{"--latest -c", fmt.Sprintln(keys - 1)},
+			{"-p 0 -o -29", lines(4, 46, 48)},
 		} {
-			flags, want := c[0], c[1]
-			if isMount && strings.HasPrefix(flags, committed) { // the mount of a cluster allows only its own isolation
-				continue
+			flags, want, name := c[0], c[1], name
+			if mounted >= 0 && strings.HasPrefix(flags, uncommitted) { // the mount of a cluster allows only its own isolation
+				name = set.sources[mounted].other.point
 			}
 			retry(t, func(ctx context.Context) error { // a disk or mirror may not have the last marker yet
 				got, messages, err := tryCat(ctx, t, 0, append(strings.Fields(flags), name, topic)...)

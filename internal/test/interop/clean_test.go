@@ -269,10 +269,10 @@ func cleanedRecords(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// recordsAsJSON returns the records of partition 0 of a topic as lines of JSON.
+// recordsAsJSON returns the records of partition 0 of a topic as lines of JSON, also those of aborted transactions.
 func recordsAsJSON(t testing.TB, dir, topic string) []byte {
 	t.Helper()
-	s, err := logstore.Open([]string{dir}, logstore.Options{ReadOnly: true})
+	s, err := logstore.Open([]string{dir}, logstore.Options{ReadOnly: true, Isolation: logstore.ReadUncommitted})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ func readStatus(m *mount, partition string) (s partitionStatus, err error) {
 
 // testKilledBroker kills the broker while it receives records and a transaction is open. It
 // restarts the broker with a copy of the log directory. A mount of the original directory must
-// have the same records as the restarted broker, and must not change the directory.
+// have the same records as the restarted broker once that has aborted the transaction, and must not change the directory.
 func (l *live) testKilledBroker(t *testing.T, k *kafkatest.Kafka) {
 	l.killWhileProducing(t)
 	logDir := l.b.LogDir()
@@ -45,15 +45,16 @@ func (l *live) testKilledBroker(t *testing.T, k *kafkatest.Kafka) {
 	if out, err := exec.Command("cp", "-a", logDir, copied).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	mounts := map[string]*mount{}
-	for _, isolation := range []string{readUncommitted, readCommitted} {
-		mounts[isolation] = newMount(t, logDir, "--isolation", isolation)
+	mounts := map[string]*mount{
+		readCommitted:   newMount(t, logDir),
+		readUncommitted: newMount(t, logDir, "--isolation", readUncommitted),
 	}
 	// The restarted broker must not delete or compact records during the comparison.
 	restarted := k.NewBroker(t, copied, map[string]string{
 		"log.cleaner.enable": "false", "log.retention.check.interval.ms": "3600000", "log.initial.task.delay.ms": "3600000",
 	})
 	restarted.Start()
+	abortLeftOpen(t, restarted.Addr())
 	for isolation, m := range mounts {
 		for _, topic := range mountedTopics(t, m) {
 			compareKilled(t, m, restarted.Addr(), topic, isolation)
@@ -65,11 +66,25 @@ func (l *live) testKilledBroker(t *testing.T, k *kafkatest.Kafka) {
 	}
 }
 
+// leftOpen is the transactional ID of the transaction that is open when the broker is killed.
+const leftOpen = "left-open"
+
+// abortLeftOpen starts a new producer with the ID leftOpen, for which the broker aborts the old one's transaction.
+func abortLeftOpen(t *testing.T, addr string) {
+	t.Helper()
+	retry(t, func(ctx context.Context) error {
+		c := newClient(t, addr, kgo.TransactionalID(leftOpen))
+		defer c.Close()
+		_, _, err := c.ProducerID(ctx)
+		return err
+	})
+}
+
 // killWhileProducing kills the broker while producers send records and a transaction is open.
 func (l *live) killWhileProducing(t *testing.T) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
-	open := newClient(t, l.b.Addr(), kgo.TransactionalID("left-open"), kgo.TransactionTimeout(10*time.Minute))
+	open := newClient(t, l.b.Addr(), kgo.TransactionalID(leftOpen), kgo.TransactionTimeout(10*time.Minute))
 	defer open.CloseAllowingRebalance()
 	if err := open.BeginTransaction(); err != nil {
 		t.Fatal(err)
@@ -124,9 +139,7 @@ func (l *live) nextNumber(topic string) int64 {
 }
 
 // compareKilled compares a topic in a mount of the killed broker's directory with the same topic
-// in the restarted broker. It ignores records that the restarted broker may have appended. With
-// read_committed, it also ignores records from the last stable offset on, because the restarted
-// broker may end the open transaction.
+// in the restarted broker. It ignores records that the restarted broker may have appended.
 func compareKilled(t *testing.T, m *mount, addr, topic, isolation string) {
 	t.Helper()
 	status, err := readStatus(m, topic+"-0")
@@ -140,9 +153,8 @@ func compareKilled(t *testing.T, m *mount, addr, topic, isolation string) {
 			t.Errorf("%s has no last stable offset", topic)
 			return
 		}
-		end = *status.LastStableOffset
-		if topic == "txn" && end >= status.LogEndOffset {
-			t.Errorf("last stable offset %d, log end offset %d, but a transaction is open", end, status.LogEndOffset)
+		if stable := *status.LastStableOffset; topic == "txn" && stable >= end {
+			t.Errorf("last stable offset %d, log end offset %d, but a transaction is open", stable, end)
 		}
 	}
 	compareTopic(t, m, addr, topic, isolation, end)

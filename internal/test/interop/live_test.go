@@ -105,9 +105,8 @@ func startLive(t *testing.T, k *kafkatest.Kafka) *live {
 		l.txns[i] = newTxnStream(i)
 		l.streams[l.txns[i].name] = &l.txns[i].stream
 	}
-	for _, isolation := range []string{readUncommitted, readCommitted} {
-		l.mounts[isolation] = newMount(t, l.b.LogDir(), "--isolation", isolation)
-	}
+	l.mounts[readCommitted] = newMount(t, l.b.LogDir())
+	l.mounts[readUncommitted] = newMount(t, l.b.LogDir(), "--isolation", readUncommitted)
 	for topic := range liveTopics {
 		l.waitForTopic(t, topic)
 	}

@@ -30,7 +30,7 @@ func testMirrorKills(t *testing.T, c *testCluster) {
 	steady, killed := c.newMirror(), c.newMirror()
 	steady.follow()
 	killed.once()
-	mounted := newMount(t, steady.dir, "--isolation", readCommitted)
+	mounted := newMount(t, steady.dir)
 
 	load := c.newWorkload()
 	killEvery, kills := fixture.SoakSize[int64](3, 1), 0
@@ -67,7 +67,7 @@ func testMirrorKills(t *testing.T, c *testCluster) {
 
 	c.checkWorkloadCopy(steady, mounted)
 	killed.once() // by now, retention has followed the last writes
-	c.checkWorkloadCopy(killed, newMount(t, killed.dir, "--isolation", readCommitted))
+	c.checkWorkloadCopy(killed, newMount(t, killed.dir))
 	steady.stop()
 	c.checkBrokerAccepts(killed)
 }
@@ -140,7 +140,7 @@ func waitForBatch(t *testing.T, logDir, partition, want string, ok func(batch.He
 	waitForReplica(t, logDir, partition, want, func(r *replica) bool { return slices.ContainsFunc(r.batches, ok) })
 }
 
-// checkWorkloadCopy compares a mirror and its read_committed mount with the cluster.
+// checkWorkloadCopy compares a mirror and its mount with the cluster.
 func (c *testCluster) checkWorkloadCopy(m *mirrorDir, mounted *mount) {
 	t := c.t
 	c.waitForCopy(m, uncompactedTopics...)

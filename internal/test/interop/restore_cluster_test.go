@@ -189,7 +189,7 @@ func (c *testCluster) leaveTransactionOpen() {
 // checkWholeTransactions checks that each transaction of the workload is in all partitions of txn, or in none.
 func checkWholeTransactions(t *testing.T, dir string) {
 	t.Helper()
-	s := teststore.Open(t, dir, logstore.Options{Isolation: logstore.ReadCommitted})
+	s := teststore.Open(t, dir, logstore.Options{})
 	var counts []int
 	for n := range 3 {
 		counts = append(counts, strings.Count(teststore.Text(t, teststore.Partition(t, s, fmt.Sprint("txn-", n)), format.Values), "\n"))
@@ -262,7 +262,7 @@ func (r *restored) checkCluster(lost *lostCluster) {
 	if config := r.config("none"); config["segment.bytes"] != "1048576" {
 		t.Errorf("none has the configuration %v, which lacks a value from the old brokers", config)
 	}
-	backup := teststore.Open(t, lost.mirror, logstore.Options{})
+	backup := teststore.Open(t, lost.mirror, logstore.Options{Isolation: logstore.ReadUncommitted})
 	for _, p := range backup.Partitions() {
 		if topic := p.TopicPartition().Topic; !strings.HasPrefix(topic, "__") && topic != "table" {
 			r.compareLog(p)

@@ -22,7 +22,7 @@ type source struct {
 	name string
 	// from is the directory or the address that is mounted.
 	from string
-	// mount has the default isolation level, and other has read_committed. On a cluster, other also
+	// mount has the default isolation level, and other has read_uncommitted. On a cluster, other also
 	// compresses with lz4.
 	mount, other *mount
 	// lags is true if the source shows a change only some time after the cluster has confirmed it.
@@ -102,16 +102,16 @@ func startSources(t *testing.T) *sourceSet {
 	fixture.Eventually(t, func() bool { return exec.Command(klogfsBinary(t), "topic", "list", bucket.dir).Run() == nil })
 
 	url, store := "kafka://"+b.Addr(), filepath.Join(t.TempDir(), "store")
-	committed := func(from string, flags ...string) *mount {
-		return newMount(t, from, append(flags, "--isolation", readCommitted)...)
+	uncommitted := func(from string, flags ...string) *mount {
+		return newMount(t, from, append(flags, "--isolation", readUncommitted)...)
 	}
 	own := newMount(t, store, "--allow-delete", "-c", "offsets.topic.num.partitions=1", "-c", "log.cleaner.backoff.ms=100")
 	return &sourceSet{b.Addr(), b.LogDir(), []*source{
-		{name: "store", from: store, mount: own, other: committed(store, "--read-only")},
-		{name: "cluster", from: url, mount: newMount(t, url, "--allow-delete"), other: committed(url, "--compression", "lz4")},
-		{name: "disk", from: b.LogDir(), mount: newMount(t, b.LogDir()), other: committed(b.LogDir()), lags: true},
-		{name: "mirror", from: mirror.dir, mount: newMount(t, mirror.dir), other: committed(mirror.dir), lags: true},
-		{name: "bucket", from: bucket.dir, mount: newMount(t, bucket.dir), other: committed(bucket.dir), lags: true},
+		{name: "store", from: store, mount: own, other: uncommitted(store, "--read-only")},
+		{name: "cluster", from: url, mount: newMount(t, url, "--allow-delete"), other: uncommitted(url, "--compression", "lz4")},
+		{name: "disk", from: b.LogDir(), mount: newMount(t, b.LogDir()), other: uncommitted(b.LogDir()), lags: true},
+		{name: "mirror", from: mirror.dir, mount: newMount(t, mirror.dir), other: uncommitted(mirror.dir), lags: true},
+		{name: "bucket", from: bucket.dir, mount: newMount(t, bucket.dir), other: uncommitted(bucket.dir), lags: true},
 	}}
 }
 

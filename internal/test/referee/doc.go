@@ -14,6 +14,9 @@
 //	readers*_test.go, testdata     the clients, a mount's views, and klogfs cat
 //	judge_test.go, excuses_test.go what is right, and which failures aren't the fault of klogfs
 //
+// klogfs reads committed records without a flag. Where nobody writes, it must give what Kafka gives once the open transactions
+// are aborted.
+//
 // An even seed kills the broker and the store's server after the history, and an odd one stops them. CI has seed 0.
 //
 // With -short, a store stands in for the broker, and only the clients in Go read. These variables change a run:

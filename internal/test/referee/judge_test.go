@@ -35,7 +35,9 @@ func expect(l *log, q *question, r *reader, o *outlet) *expectation {
 	removable := l.removable()
 	exists := func(e entry) bool { return l.isCommitted(e) || !o.isRenumbered() }
 	end := l.end()
-	if q.committed && !o.abortsOpen {
+	stopsAtOpen := q.committed && !o.abortsOpen && (!o.passesOpen || q.from == fromGroup)
+	mayPassOpen := o.mayPassOpen && q.from != fromGroup
+	if stopsAtOpen && !mayPassOpen {
 		end = l.stable()
 	}
 	x.first = q.offsetIn(l)
@@ -54,7 +56,7 @@ func expect(l *log, q *question, r *reader, o *outlet) *expectation {
 		case e.marker, !exists(e):
 		case q.committed && !l.isCommitted(e) && !r.showsAborted:
 		case q.from == fromTime && e.time < q.time && r.filtersByTime:
-		case removable[offset], !begun:
+		case removable[offset], !begun, stopsAtOpen && offset >= l.stable():
 			x.demands[offset] = allowed
 		default:
 			x.demands[offset] = required
@@ -145,6 +147,8 @@ func (x *expectation) whyForbidden(offset int64) string {
 	switch e := x.log.entries[offset]; {
 	case x.log.isAborted(e):
 		return "was aborted"
+	case x.log.isOpen(e):
+		return "is in an open transaction"
 	case offset >= x.log.stable():
 		return "isn't stable"
 	}
@@ -201,6 +205,11 @@ func TestJudge(t *testing.T) {
 		if x.judge(wrong, clock{1}) == nil {
 			t.Errorf("%v has passed", wrong)
 		}
+	}
+
+	passed := expect(l, &question{from: fromStart, committed: true}, &reader{}, &outlet{passesOpen: true})
+	if passed.judge(read(1, 4, 6), clock{1}) != nil || passed.judge(read(1, 4), clock{1}) == nil || passed.judge(read(1, 4, 5, 6), clock{1}) == nil {
+		t.Error("without a writer, a read must have the records behind an open transaction, and none of its own")
 	}
 
 	l.losesTombstones = true

@@ -42,6 +42,8 @@ var places = []*place{
 type site struct {
 	// source is the argument for klogfs.
 	source string
+	// stopped is set if no process writes to the source while it is read.
+	stopped bool
 	// moved is set for a store in another directory. A server aborts its open transactions.
 	moved bool
 	// copiesAgain is set for a mirror with pauses. If it may have missed a tombstone, it empties the log and begins again.

@@ -41,6 +41,14 @@ func isolation(committed bool) string {
 	return "read_uncommitted"
 }
 
+// isolationFlags returns the flags of klogfs for an isolation level. Committed records need none.
+func isolationFlags(level string) []string {
+	if level == isolation(true) {
+		return nil
+	}
+	return []string{"--isolation", level}
+}
+
 // offsetIn returns where the read, or its search by time, begins in a log.
 func (q *question) offsetIn(l *log) int64 {
 	switch q.from {

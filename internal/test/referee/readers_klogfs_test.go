@@ -127,7 +127,7 @@ func readWithCat(ctx context.Context, q *request) ([]result, error) {
 }
 
 func runCat(ctx context.Context, q *request, parts []part, flags ...string) ([]result, error) {
-	args := slices.Concat([]string{"cat", "--json", "--isolation", q.Isolation, fmt.Sprint("--follow=", q.Follows)}, flags, []string{q.Address})
+	args := slices.Concat([]string{"cat", "--json", fmt.Sprint("--follow=", q.Follows)}, isolationFlags(q.Isolation), flags, []string{q.Address})
 	for _, p := range parts {
 		args = append(args, p.Topic)
 	}

@@ -141,6 +141,9 @@ func (r *run) play(a *act) {
 	readings := map[*route]*reading{}
 	for _, rt := range r.following() {
 		committed := (r.seed+uint64(a.number))%3 > 0
+		if rt.outlet.mayPassOpen { // an open view rightly fails if a transaction that it has passed is committed
+			committed = false
+		}
 		q := questionDuring(r.acts[a.number-1], a, committed)
 		if rt.site.copiesAgain {
 			q.logs = filter(q.logs, func(l *log) bool { return !l.losesTombstones })
@@ -218,6 +221,7 @@ func (r *run) openSites() {
 		key := route{place: rt.place, followed: rt.followed}
 		if sites[key] == nil {
 			sites[key] = rt.place.open(r, rt.followed)
+			sites[key].stopped = !rt.followed && !rt.place.remote
 		}
 		rt.site = sites[key]
 		if rt.followed {

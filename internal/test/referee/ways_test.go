@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,7 +29,7 @@ type way struct {
 
 var ways = []*way{
 	{name: "cat", takesRemote: true, open: func(_ *run, _ *testing.T, s *site) *outlet {
-		return &outlet{address: s.source, readers: []*reader{cat}}
+		return &outlet{address: s.source, readers: []*reader{cat}, passesOpen: s.stopped}
 	}},
 	{name: "mount", takesRemote: true, needs: []string{"/dev/fuse"}, open: (*run).mount},
 	{name: "restore-to-disks", copies: true, open: (*run).restoreToDisks},
@@ -47,6 +48,10 @@ type outlet struct {
 	hasReached func([]*log) error
 	// abortsOpen is set if the open transactions were aborted on the way.
 	abortsOpen bool
+	// passesOpen is set if klogfs reads a site that nobody writes to. Open transactions count as aborted, except for a group.
+	passesOpen bool
+	// mayPassOpen is set for a mount that has seen its site without a writer at times.
+	mayPassOpen bool
 	// prefix is before the name of each topic.
 	prefix string
 	// runs has the new offsets by partition, if only the committed records were produced again.
@@ -92,9 +97,11 @@ func (r *run) mount(t *testing.T, s *site) *outlet {
 	for _, level := range levels {
 		point := filepath.Join(dir, level)
 		fixture.MkdirAll(t, point)
-		r.followers = append(r.followers, startKlogfs(t, "mounted on", "mount", "--read-only", "--isolation", level, s.source, point))
+		args := slices.Concat([]string{"mount", "--read-only"}, isolationFlags(level), []string{s.source, point})
+		r.followers = append(r.followers, startKlogfs(t, "mounted on", args...))
 	}
-	return &outlet{address: dir, readers: []*reader{views, topicViews}, hasReached: func(logs []*log) error {
+	o := &outlet{address: dir, readers: []*reader{views, topicViews}, passesOpen: s.stopped, mayPassOpen: s.copiesAgain}
+	o.hasReached = func(logs []*log) error {
 		for _, level := range levels {
 			for _, l := range logs {
 				if err := mountHasReached(filepath.Join(dir, level), l); err != nil {
@@ -103,7 +110,8 @@ func (r *run) mount(t *testing.T, s *site) *outlet {
 			}
 		}
 		return nil
-	}}
+	}
+	return o
 }
 
 func mountHasReached(point string, l *log) error {
