@@ -179,10 +179,10 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	return nil, syscall.ENOENT
 }
 
-// mayPassOpen reports whether the partition's views go on behind an open transaction while nobody writes to the log.
+// mayPassOpen reports whether the partition's views may go on behind an open transaction.
 func (n *partitionNode) mayPassOpen() bool {
-	_, isStored := n.p.(source.StoredPartition)
-	return isStored && !n.p.Writable() && n.m.store.ReadsCommitted()
+	p, isStored := n.p.(source.StoredPartition)
+	return isStored && p.MayPass()
 }
 
 // stableEnd returns the content of tree.StableEndFile.

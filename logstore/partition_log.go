@@ -26,8 +26,9 @@ type Log interface {
 	// AwaitTransactions waits until the log was read to know which records are committed. It returns at once
 	// if readers get all records.
 	AwaitTransactions(ctx context.Context) error
-	// StableEnd returns the offset up to which a reader may commit.
+	// StableEnd returns the offset up to which a reader may commit, and MayPass whether others may go further.
 	StableEnd() (int64, error)
+	MayPass() bool
 	Offline() error
 	Deleted() bool
 	Writable() bool

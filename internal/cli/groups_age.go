@@ -102,7 +102,7 @@ func warnOfAges(c *cli.Context, rows []*groupOffset) {
 	}
 	bad.warn(c, "the age is unknown")
 	low.warn(c, "the age is too low")
-	waiting.warn(c, "the lag waits for a transaction")
+	waiting.warn(c, "an open transaction causes lag")
 }
 
 // addAge completes a row. log is nil if the source lacks the partition.

@@ -41,8 +41,8 @@ type job struct {
 	nextTime int64
 	// overflow may have the lines from that record on.
 	overflow *overflow
-	// newest is the largest timestamp in the batches that it has searched. If one is beyond the search's horizon, or in an
-	// open transaction, the partition ends at end, and isLast is set.
+	// newest is the largest timestamp in the batches that it has searched. If one is beyond the search's horizon, the
+	// partition ends at end, and isLast is set.
 	newest int64
 	isLast bool
 	// notes says what was skipped. err ends the partition after the lines.
@@ -148,10 +148,6 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 		if isSkipped := j.noteError(err); !isSkipped && (err != nil || j.stopped || recs.Header.NextOffset() >= j.only.To && j.isLast) {
 			break
 		}
-	}
-	if part.IsCut != nil && part.IsCut() {
-		j.end = j.only.To
-		j.isLast = true
 	}
 	if j.err == nil && !j.stopped {
 		j.next = j.only.To

@@ -34,6 +34,7 @@ func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, 
 	s := newSearch(m.Info, opts, m.Budget)
 	s.out = newOutput(io.Discard)
 	s.isStrict = true
+	s.times.IsStable = m.Times.IsStable
 	var spans []span
 	var indexes []int
 	for i, r := range ranges {

@@ -22,6 +22,8 @@ import (
 type position struct {
 	// next is the first offset that wasn't searched, or unknown.
 	next int64
+	// begun is the first offset that the round has read.
+	begun int64
 	// from is the least offset that can be selected. mustCheckCommit is set while it is a commit that wasn't compared with the log.
 	from            int64
 	mustCheckCommit bool
@@ -78,14 +80,13 @@ func (s *Search) round(ctx context.Context, parts []source.State) error {
 	if s.follows && !s.isFirstRound { // a busy topic nearly always has an open transaction
 		return s.printRound(ctx, parts, spans)
 	}
-	from := make([]int64, len(parts))
-	for i, p := range parts {
-		from[i] = s.positions[positionKey{p.TopicPartition, p.TopicID}].next
+	for _, r := range spans {
+		r.at.begun = r.at.next
 	}
 	if err := s.printRound(ctx, parts, spans); err != nil {
 		return err
 	}
-	return s.reportOpen(ctx, parts, from)
+	return s.reportOpen(ctx, parts)
 }
 
 // printRound prints the selected records of the spans, whose positions are known.
@@ -151,7 +152,7 @@ func (s *Search) positionOf(p source.State) *position {
 	key := positionKey{p.TopicPartition, p.TopicID}
 	at := s.positions[key]
 	if at == nil {
-		at = &position{next: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas)}
+		at = &position{next: unknown, begun: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas)}
 		s.positions[key] = at
 		at.from = s.opts.Offsets.first()
 		if s.isFirstRound {
@@ -169,7 +170,7 @@ func (s *Search) positionOf(p source.State) *position {
 		next, at.truncation = at.truncation.After(next)
 	}
 	if p.Err == nil {
-		next = min(next, p.End)
+		next = min(next, max(p.End, p.LogEnd))
 	}
 	if s.tracker() != nil && next < at.next {
 		s.stopAtTruncation(p.TopicPartition, at, next)
@@ -234,6 +235,8 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 		return ctx.Err()
 	case s.isStrict:
 		return err
+	case errors.Is(err, partition.ErrEndFell): // reportOpen tells of it
+		return nil
 	case errors.Is(err, source.ErrUnavailable) && !s.follows: // each partition might wait as long
 		return err
 	case errors.Is(err, where.ErrEndless):

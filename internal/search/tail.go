@@ -28,6 +28,7 @@ func (s *Search) printTail(ctx context.Context, spans []span) error {
 	}
 	missed := s.checkTail(ctx, readers)
 	for _, b := range readers {
+		b.at.begun = b.unread
 		b.narrow()
 	}
 	if err := s.print(ctx, withoutEmpty(slices.Clone(tails))); err != nil {

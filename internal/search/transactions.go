@@ -42,12 +42,17 @@ func (t *openInTopic) line() string {
 	return strings.Join(facts, "; ")
 }
 
-// reportOpen reports what open transactions have kept from a round, in one line for each topic. from has the offset at which
-// the round has begun in each partition.
-func (s *Search) reportOpen(ctx context.Context, parts []source.State, from []int64) error {
+// reportOpen reports what open transactions have kept from a round, in one line for each topic.
+func (s *Search) reportOpen(ctx context.Context, parts []source.State) error {
 	found := make([]source.OpenTransactions, len(parts))
 	err := s.inParallel(ctx, len(parts), func(ctx context.Context, i int) (err error) {
-		found[i], err = s.openIn(ctx, parts[i], from[i])
+		p := parts[i]
+		at := s.positions[positionKey{p.TopicPartition, p.TopicID}]
+		from := at.begun
+		if s.isComplete() || at.begun == unknown { // only an error matters
+			from = p.End
+		}
+		found[i], err = s.openIn(ctx, p, from)
 		return err
 	})
 	if err != nil || s.isComplete() {

@@ -128,6 +128,8 @@ type StoredPartition interface {
 	CorruptBatches() int
 	// StableEnd returns the end of what can be read without passing an open transaction.
 	StableEnd() (int64, error)
+	// MayPass reports whether its views may go further.
+	MayPass() bool
 	// ResidentBytes returns how much of the log is in the page cache, false if unknown.
 	ResidentBytes() (int64, bool)
 }

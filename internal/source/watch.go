@@ -89,11 +89,9 @@ type Part struct {
 	// Bytes is about how large the batches are in the log.
 	Bytes int64
 	// Batches decodes the batches with d. It yields an error for each one that it can't decode, and the loop can continue.
-	// It may be used only once, and the records are valid only within the loop.
+	// It may be used only once, and the records are valid only within the loop. It ends with partition.ErrEndFell at an
+	// open transaction below State.End. Then the records of later parts wait, too.
 	Batches func(d *batch.Decoding) iter.Seq2[*batch.Records, error]
-	// IsCut, if not nil, reports whether Batches has ended early at an open transaction. The records of later parts wait for
-	// that, too. So a caller that reads parts side by side must drop them.
-	IsCut func() bool
 }
 
 // AwaitLogs returns the logs of a Watcher when all are available, or after a timeout.

@@ -10,14 +10,14 @@ import (
 // WholeTopics is what a mount needs to show all partitions of a topic as one text. Its functions are safe for concurrent use.
 type WholeTopics struct {
 	// Bounds returns the logs that a topic has now, sorted by number, or an error if one of them can't be read. Unless isOpening is
-	// set, it may show a new partition or log start offset a little later, and may leave out Bytes. The ends are for a
-	// reader of some records.
-	Bounds func(ctx context.Context, topic string, only logstore.Selection, isOpening bool) ([]Bounds, error)
+	// set, it may show a new partition or log start offset a little later, and may leave out Bytes. stable is as for
+	// partition.Log.EndFor.
+	Bounds func(ctx context.Context, topic string, stable, isOpening bool) ([]Bounds, error)
 	// NewReader returns a reader that has fetched nothing yet. It asks no cluster. caches tells whether it adds to the cache.
 	NewReader func(p Partition, caches bool) Reader
 	// Offsets returns a range of offsets with all records that the partition's own text has for a selection of times.
 	Offsets func(ctx context.Context, log Bounds, f logstore.Format, only logstore.Selection) (from, to int64, err error)
-	// Size returns the length of that text up to log.End.
+	// Size returns the length of that text up to log.End, or partition.ErrEndFell.
 	Size func(ctx context.Context, log Bounds, f logstore.Format, only logstore.Selection) (int64, error)
 	// Unmeasured returns about how many bytes Size would read of some logs. A result over most is a rough one.
 	Unmeasured func(ctx context.Context, logs []Bounds, f logstore.Format, only logstore.Selection, most int64) (int64, error)
@@ -32,6 +32,4 @@ type Bounds struct {
 	Bytes int64
 	// Truncation is the last one of the log.
 	Truncation *partition.Truncation
-	// MayPass is set if End may be beyond an open transaction.
-	MayPass bool
 }

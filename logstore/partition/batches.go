@@ -45,15 +45,16 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 	return func(yield func(*batch.Records, error) bool) {
 		d := batch.NewDecodingFor(ctx)
 		defer d.Release()
-		p.DecodeBatches(d, from, to, skip)(yield)
+		p.DecodeBatches(d, from, to, false, skip)(yield)
 	}
 }
 
-// DecodeBatches is like Batches, but decodes with d.
-func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
+// DecodeBatches is like Batches, but decodes with d. stable is as for EndFor.
+func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, stable bool, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
 	return func(yield func(*batch.Records, error) bool) {
 		var damage []error
 		c := p.NewCursor(from, to)
+		c.stable = stable
 		c.Damaged = func(err error) { damage = append(damage, err) }
 		c.passedBelow = func() {
 			if damageIsBelow(c.w, c.Offset) {

@@ -33,8 +33,8 @@ type Cursor struct {
 	// Err is the error that stopped the cursor before End.
 	Err error
 
-	// isolated is set by NewCursor.
-	isolated bool
+	// isolated is set by NewCursor. stable is as for EndFor.
+	isolated, stable bool
 	// passedBelow, if not nil, is called for each batch that seems to be below Offset.
 	passedBelow func()
 	w           *segment.Walker
@@ -138,6 +138,8 @@ func (c *Cursor) hides(h *batch.Header) (bool, error) {
 	switch {
 	case h.Attributes.Control():
 		return true, nil
+	case c.isolated && c.stable:
+		return c.Log.HiddenIn(c.w.Segment, h)
 	case c.isolated:
 		return c.Log.hides(c.w.Segment, h)
 	case c.Undecided != nil:
@@ -254,7 +256,7 @@ func (c *Cursor) fail(err error) {
 		c.Err = err
 	} else if errors.Is(err, errUndecided) {
 		var end int64
-		end, c.Err = c.Log.ReadableEnd()
+		end, c.Err = c.Log.EndFor(c.stable)
 		c.End = min(c.End, end)
 	}
 }

@@ -46,10 +46,7 @@ func (p *Log) LastStableOffset() (int64, error) {
 // no sign of transactions, ReadableEnd returns the end of the log. It falls when a reader meets an open transaction.
 func (p *Log) ReadableEnd() (int64, error) { return p.EndFor(false) }
 
-// StableEnd is like ReadableEnd, but is never beyond an open transaction. It is for readers that can't go back.
-func (p *Log) StableEnd() (int64, error) { return p.EndFor(true) }
-
-// EndFor returns the StableEnd, or else the ReadableEnd.
+// EndFor is like ReadableEnd. A stable reader can't go back, so it passes no open transaction.
 func (p *Log) EndFor(stable bool) (int64, error) {
 	if err := p.CheckOpen(); err != nil {
 		return 0, err
@@ -61,17 +58,25 @@ func (p *Log) EndFor(stable bool) (int64, error) {
 	return min(max(end, p.LogStartOffset()), p.EndOffset()), err
 }
 
+// StableEnd is like EndFor for a stable reader, but never falls.
+func (p *Log) StableEnd() (int64, error) {
+	if err := p.CheckOpen(); err != nil || !p.ReadsCommitted() {
+		return p.EndOffset(), err
+	}
+	return Retry(p, p.StableOffset)
+}
+
 // decidedEnd is like EndFor for readers of committed records, but may be below the log start offset.
 func (p *Log) decidedEnd(stable bool) (int64, error) {
 	end := p.EndOffset()
-	if !stable && p.assumesPlain() {
+	if p.assumesPlain() {
 		return end, nil
 	}
 	open, err := p.Txns.FirstOpen()
 	if err == nil && p.Txns.InUse() {
 		err = p.Txns.Refresh()
 	}
-	if err != nil || stable || p.Env.Own || p.Shared.StopsAtOpen {
+	if err != nil || stable || !p.MayPass() {
 		return open, err
 	}
 	return p.passOpen(open, end)
@@ -80,60 +85,23 @@ func (p *Log) decidedEnd(stable bool) (int64, error) {
 // assumesPlain reports whether ReadableEnd doesn't look for open transactions.
 func (p *Log) assumesPlain() bool {
 	const oneRead = 128 << 10
-	return !p.Env.Own && !p.Shared.StopsAtOpen && !p.Txns.InUse() && p.Txns.IsStableBehind(oneRead)
+	if p.Env.Own || p.Txns.InUse() || !p.Txns.IsStableBehind(oneRead) {
+		return false
+	}
+	p.Txns.PlainSnapshot() // it may show a sign
+	return !p.Txns.InUse()
 }
 
-// mayFall reports whether the ReadableEnd falls if a reader meets an open transaction.
-func (p *Log) mayFall() bool {
-	return p.ReadsCommitted() && p.assumesPlain() && p.Shared.HasWriter(p.Dir)
-}
-
-// MayPass reports whether there may be a Passed transaction below the ReadableEnd.
-func (p *Log) MayPass() bool { return p.HasPassed() || p.ReadsCommitted() && p.assumesPlain() }
-
-// plainRange is some offsets without a batch of a transaction, until the log is shortened again.
-type plainRange struct{ from, to, shortened int64 }
-
-// ReadableEndAfter is like ReadableEnd, but no reader of the offsets from one up to another will make it fall.
-func (p *Log) ReadableEndAfter(from, to int64) (int64, error) {
-	if !p.mayFall() {
-		return p.ReadableEnd()
+// DecidedSize returns how many bytes of a segment are below the StableEnd.
+func (p *Log) DecidedSize(s *segment.Segment) (int64, error) {
+	if !p.ReadsCommitted() || p.assumesPlain() && s.Sealed() && s.Next() <= p.Txns.PlainSnapshot() {
+		return s.Size(), nil
 	}
-	if base, _ := p.lastSegment(); from <= base { // a snapshot saves reading the earlier segments
-		if _, err := p.StableEnd(); err != nil {
-			return 0, err
-		}
-		return p.ReadableEnd()
+	end, err := p.Txns.FirstOpen()
+	if err != nil {
+		return 0, err
 	}
-	plain := plainRange{from, from, p.TimesShortened()}
-	if known := p.plain.Load(); known != nil && known.shortened == plain.shortened && known.from <= from && from <= known.to {
-		plain = *known
-	}
-	c := p.NewCursor(plain.to, min(to, p.EndOffset()))
-	for c.nextBatch() && !p.Txns.InUse() {
-		c.passBatch()
-	}
-	c.Close()
-	if c.Err != nil {
-		return 0, c.Err
-	}
-	plain.to = max(plain.to, c.End)
-	p.plain.Store(&plain)
-	return p.ReadableEnd()
-}
-
-// ReadableEndSince is like ReadableEndAfter, for the records from a time on. It returns at most an end that was readable before.
-func (p *Log) ReadableEndSince(timestamp, end int64) (int64, error) {
-	from := p.LogStartOffset()
-	if timestamp >= 0 && p.mayFall() {
-		found, err := p.AnyOffsetForTime(timestamp)
-		if errors.Is(err, layout.ErrNoRecord) {
-			return end, nil
-		}
-		from = max(from, found.Offset) // the reader gets other errors
-	}
-	now, err := p.ReadableEndAfter(from, end)
-	return min(now, end), err
+	return positionOf(s, end)
 }
 
 // IsBehind reports whether readers must read more than some bytes of the log to know which records are committed.

@@ -65,6 +65,9 @@ func (p *Log) load() error {
 	} else if n := len(segs); n > 0 {
 		p.bytesToRead.Add(infos[n-1].Info.Size)
 		_, err = p.openTail(segs[len(segs)-1], true, p.Durable())
+		if segs[n-1].LastHeader().Attributes.Transactional() {
+			p.Txns.NoteBatch()
+		}
 	}
 	if err != nil {
 		return err
@@ -82,6 +85,7 @@ func (p *Log) load() error {
 	if !p.Env.Own {
 		return nil
 	}
+	p.noteOrphans()
 	p.restoreMetadata()
 	return p.startEpoch(epochErr)
 }

@@ -49,8 +49,6 @@ type Log struct {
 	Txns   txn.Transactions
 	// reading lets all callers of AwaitTransactions wait for the same reader.
 	reading singleflight.Group
-	// plain has the offsets in which ReadableEndAfter has found no transaction.
-	plain atomic.Pointer[plainRange]
 
 	// offlineCause is the reason if the log can't be written, or a broker's can't be read.
 	offlineCause atomic.Pointer[error]

@@ -45,6 +45,7 @@ type tailState struct {
 // Refresh reads what a broker has appended, rolled and deleted since the last call. It returns the
 // reason if the log can't be read.
 func (p *Log) Refresh() error {
+	defer p.reviewPassed()
 	if p.Env.Own || !p.IsReady() {
 		return p.CheckOpen()
 	}
@@ -52,14 +53,6 @@ func (p *Log) Refresh() error {
 		return nil
 	}
 	p.openIfDeferred()
-	if err := p.refreshFiles(); err != nil || p.passed.Load() == nil {
-		return err
-	}
-	_, _ = p.decidedEnd(false) // new readers must know of a commit; they get the error
-	return nil
-}
-
-func (p *Log) refreshFiles() error {
 	p.source.mu.Lock()
 	defer p.source.mu.Unlock()
 	defer p.countGrowth(p.lastSegment())

@@ -70,7 +70,35 @@ type Transactions struct {
 	reading locks.Mutex[locks.TransactionsMu]
 	// inUse is set once a transaction was seen, and hasIndex once a transaction index was.
 	inUse, hasIndex atomic.Bool
+	// snapshot is the last result of PlainSnapshot.
+	snapshot atomic.Pointer[plainSnapshot]
 }
+
+// plainSnapshot is an offset, and the base offset of the segment that was the last one when it was found.
+type plainSnapshot struct{ offset, lastBase int64 }
+
+// PlainSnapshot returns the offset of the newest snapshot of a broker's log, unless that shows a sign of transactions. None
+// is open below the result.
+func (t *Transactions) PlainSnapshot() int64 {
+	segs := t.Log.LiveSegments()
+	if len(segs) == 0 {
+		return 0
+	}
+	lastBase := segs[len(segs)-1].Base
+	if known := t.snapshot.Load(); known != nil && known.lastBase == lastBase {
+		return known.offset
+	}
+	st, _ := t.newestState(segs)
+	if st.inUse.Load() {
+		t.NoteBatch()
+		return 0
+	}
+	t.snapshot.Store(&plainSnapshot{st.next, lastBase})
+	return st.next
+}
+
+// NoteBatch is called if the log has a batch of a transaction.
+func (t *Transactions) NoteBatch() { t.inUse.Store(true) }
 
 // NoteIndex is called if the log has a transaction index with entries.
 func (t *Transactions) NoteIndex() { t.hasIndex.Store(true) }
@@ -228,7 +256,7 @@ func (t *Transactions) follow() error {
 	st.followed.Store(st.next)
 	t.state.Store(st)
 	if st.inUse.Load() {
-		t.inUse.Store(true) // a later state may begin after all transactions
+		t.NoteBatch() // a later state may begin after all transactions
 	}
 	return nil
 }
@@ -267,7 +295,7 @@ func (t *Transactions) Outcome(h *batch.Header) (Outcome, error) {
 func (t *Transactions) OutcomeAt(producer, offset int64) (Outcome, error) {
 	st := t.state.Load()
 	if st.since.Load() > offset || st.lacksAborted() || !t.Log.Writable() && !st.hasFollowed(offset) {
-		t.inUse.Store(true)
+		t.NoteBatch()
 		var err error
 		if st, err = t.refresh(); err != nil {
 			return Aborted, err

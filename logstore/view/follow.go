@@ -23,10 +23,10 @@ type Follower struct {
 	truncation *partition.Truncation // the last one that was applied to start
 }
 
-// Follow returns a follower that starts at the StableEnd of the log, and never passes an open transaction.
+// Follow returns a follower that starts after the last readable record, and never passes an open transaction.
 func (v *Views) Follow(f format.Format) (*Follower, error) {
 	truncation := v.Log.LastTruncation()
-	end, err := v.Log.StableEnd()
+	end, err := v.Log.EndFor(true)
 	if err != nil {
 		return nil, err
 	}

@@ -132,7 +132,7 @@ func (t *segmentText) readFrom(name string) *index.Text {
 // last batch must still be there: the log may have been truncated, or created again.
 func (t *segmentText) isCurrent(saved *index.Text, log index.TextLog) bool {
 	s := t.seg
-	readable, err := t.views.Log.ReadableSize(s, true) // it may have the records of an open transaction
+	readable, err := t.views.Log.DecidedSize(s) // the index may have the records of an open transaction
 	if err != nil || log.Size > readable || saved.From() > 0 && saved.From() > t.logStart() {
 		return false
 	}

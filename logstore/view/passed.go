@@ -22,7 +22,7 @@ type passedSet struct {
 
 // passes reports whether the text leaves out a batch because its transaction is passed.
 func (t *segmentText) passes(h *batch.Header) bool {
-	if !h.Attributes.Transactional() {
+	if !h.Attributes.Transactional() || t.selection.isStable() {
 		return false
 	}
 	t.passed.mu.Lock()

@@ -73,6 +73,9 @@ func (t *segmentText) skip(w *segment.Walker) bool {
 	if t.selection == nil || !t.selection.ExcludesBatch(&w.Header) {
 		return false
 	}
+	if w.Header.Attributes.Transactional() && t.views.Log.ReadsCommitted() && !t.views.Log.Txns.InUse() {
+		return false // the text may end there
+	}
 	if h := &w.Header; h.LastOffset() < t.selection.From || h.MaxTimestamp < t.selection.Since {
 		if valid, _ := w.Verify(); !valid { // a damaged header must not hide records, and decode returns the error
 			return false

@@ -21,7 +21,7 @@ type selectionKey struct {
 // cached, so that their text needn't be measured again.
 func (v *Views) Select(f format.Format, s Selection) *View {
 	all := v.View(f)
-	s.IsStable = s.IsStable && v.Log.ReadsCommitted() && !v.Log.Env.Own // elsewhere, all readers stop there
+	s.IsStable = s.IsStable && v.Log.MayPass() // elsewhere, all readers stop there
 	if s == Everything() {
 		return all
 	}

@@ -17,7 +17,7 @@ type Selection struct {
 	// Timestamps are selected from Since up to, but not including, Before. They are in milliseconds
 	// since 1970, or −1 for records without a timestamp.
 	Since, Before int64
-	// IsStable ends the text at an open transaction even if other readers pass it. See partition.Log.StableEnd.
+	// IsStable ends the text at an open transaction even if other readers pass it. See partition.Log.EndFor.
 	IsStable bool
 }
 

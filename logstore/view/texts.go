@@ -65,10 +65,8 @@ func (t *texts) selected(ctx context.Context, seg *segment.Segment, f format.For
 		return t.get(seg, f), nil
 	}
 	all, none, err := s.includesSegment(ctx, seg)
-	if err == nil && all && s.IsStable && !seg.Env.Own { // the shared text may go beyond an open transaction
-		var end int64
-		end, err = t.views.Log.StableEnd()
-		all = seg.Sealed() && seg.Next() <= end
+	if err == nil && all && s.IsStable && t.views.Log.MayPass() { // the shared text may go beyond an open transaction
+		all, err = t.isDecided(seg)
 	}
 	switch {
 	case err != nil:
@@ -86,6 +84,15 @@ func (t *texts) selected(ctx context.Context, seg *segment.Segment, f format.For
 		text.index.Begin(pos)
 	}
 	return text, nil
+}
+
+// isDecided reports whether a segment will never have a batch of an open transaction.
+func (t *texts) isDecided(seg *segment.Segment) (bool, error) {
+	if !seg.Sealed() {
+		return false, nil
+	}
+	size, err := t.views.Log.DecidedSize(seg)
+	return size == seg.Size(), err
 }
 
 // all returns the texts in all formats that get has returned.

@@ -67,7 +67,7 @@ func (t *Text) look(ctx context.Context, isOpening bool) error {
 		return err
 	}
 	begun := time.Now()
-	all, err := t.all.Source.Bounds(ctx, t.topic(), t.times, isOpening)
+	all, err := t.all.Source.Bounds(ctx, t.topic(), t.times.IsStable, isOpening)
 	if errors.Is(err, logstore.ErrUnknownTopic) || t.first.Deleted() {
 		return errDeleted
 	}
@@ -106,7 +106,6 @@ func (t *Text) update(all []source.Bounds) {
 		known[l.ID()] = i
 	}
 	for _, b := range all {
-		t.mayPass = t.mayPass || b.MayPass
 		i, isKnown := known[b.ID()]
 		if !isKnown {
 			t.logs = append(t.logs, log{Bounds: b, format: b.Formatter(t.format)})
@@ -224,7 +223,7 @@ func (t *Text) Watch(ctx context.Context, grown func()) {
 	}
 	for took := seen.took; timelimit.Sleep(ctx, search.PauseAfter(took)) == nil; {
 		begun := time.Now()
-		all, err := t.all.Source.Bounds(ctx, t.topic(), t.times, false)
+		all, err := t.all.Source.Bounds(ctx, t.topic(), t.times.IsStable, false)
 		took = time.Since(begun)
 		var sum int64
 		for _, b := range all {

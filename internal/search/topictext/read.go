@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"syscall"
+
+	"klogfs/logstore/partition"
 )
 
 var errForgotten = fmt.Errorf("the file has grown too often since it was opened to go back so far: open it again: %w", syscall.ESTALE)
@@ -69,6 +71,11 @@ func (t *Text) newBuffer(ctx context.Context) (*buffer, error) {
 		if errors.Is(err, errTurnOver) {
 			t.stopMerge()
 			continue
+		}
+		if errors.Is(err, partition.ErrEndFell) {
+			if err = t.lowerEnds(ctx); err == nil {
+				continue
+			}
 		}
 		if err != nil {
 			return nil, err

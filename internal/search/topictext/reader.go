@@ -60,9 +60,6 @@ func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*
 	}
 	b := view.NewBytes(size)
 	n, err := r.readInto(ctx, b.B, pos, pages)
-	if err == nil && r.mayPass {
-		err = r.checkLogs()
-	}
 	if err != nil {
 		b.Release()
 		r.forgetFailure(ctx)

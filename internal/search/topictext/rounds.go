@@ -1,6 +1,9 @@
 package topictext
 
-import "slices"
+import (
+	"context"
+	"slices"
+)
 
 // mostStops limits the stops that wait for a reader, who may ask for the size again and again.
 const mostStops = 16
@@ -48,6 +51,36 @@ func (t *Text) endRound() {
 		t.size.ends = ends
 		t.size.isExact = true
 	}
+}
+
+// lowerEnds is called when a log has met an open transaction below its end. It ends the rounds there, but not before what was
+// read or measured.
+func (t *Text) lowerEnds(ctx context.Context) error {
+	t.stopMerge()
+	for i := range t.logs {
+		t.logs[i].End = min(t.logs[i].End, max(t.index.next.from.of(i), t.size.ends.of(i)))
+	}
+	if err := t.look(ctx, false); err != nil {
+		return err
+	}
+	lower := func(ends offsets) offsets {
+		ends = slices.Clone(ends)
+		for i := range ends {
+			ends[i] = min(ends[i], t.logs[i].End)
+		}
+		return ends
+	}
+	x := &t.index
+	x.next.ends = lower(x.next.ends)
+	for _, p := range x.pieces {
+		if p.mark != nil && p.round == x.next.round {
+			p.mark.ends = x.next.ends
+		}
+	}
+	for i := range t.stops {
+		t.stops[i].ends = lower(t.stops[i].ends)
+	}
+	return nil
 }
 
 // isWithin reports whether no end of a is after that of b.

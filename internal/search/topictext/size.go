@@ -2,12 +2,14 @@ package topictext
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"sync/atomic"
 
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/source"
+	"klogfs/logstore/partition"
 )
 
 // size is what is known about the length of a text.
@@ -118,13 +120,11 @@ func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
 	if err := t.lookUnlessJustDone(ctx); err != nil {
 		return 0, err
 	}
-	switch {
-	case t.size.isExact:
-		bytes, err = t.countOn(ctx, t.size.bytes, t.size.ends)
-	case t.canAddUp():
-		bytes, err = t.addUp(ctx)
-	default:
-		bytes, err = t.countOn(ctx, t.index.end, t.index.next.from)
+	bytes, err = t.count(ctx, t.canAddUp())
+	for errors.Is(err, partition.ErrEndFell) {
+		if err = t.lowerEnds(ctx); err == nil {
+			bytes, err = t.count(ctx, false)
+		}
 	}
 	if err == nil {
 		err = t.checkLogs()
@@ -135,6 +135,17 @@ func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
 	t.size = size{bytes: bytes, ends: t.ends(), isExact: true, isTold: true}
 	t.addStop(bytes)
 	return bytes, nil
+}
+
+// count returns the length of the text up to the ends of the last look.
+func (t *Text) count(ctx context.Context, addsUp bool) (int64, error) {
+	switch {
+	case t.size.isExact:
+		return t.countOn(ctx, t.size.bytes, t.size.ends)
+	case addsUp:
+		return t.addUp(ctx)
+	}
+	return t.countOn(ctx, t.index.end, t.index.next.from)
 }
 
 // addUp returns the sum of the partitions' texts, which have the same lines. Their sources keep those sizes.

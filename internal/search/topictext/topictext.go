@@ -64,10 +64,8 @@ type Text struct {
 	isClosed  bool
 	logs      []log
 	firstLook *look
-	// mayPass is set if the text may lack the records of an open transaction, which can still be committed.
-	mayPass bool
-	size    size
-	index   index
+	size      size
+	index     index
 	// stops are those that the index hasn't passed.
 	stops []stop
 	// merge is nil unless one runs. idle stops it if lastRead is long ago.

@@ -10,6 +10,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/view"
 )
 
@@ -58,7 +59,7 @@ func Narrow(ctx context.Context, log source.State, only logstore.Selection, grac
 	if err == nil { // the offset may be that of a transaction's marker, which has the broker's time
 		end, err = scan(ctx, log, from, func(timestamp int64) bool { return timestamp >= horizon })
 	}
-	if errors.Is(err, logstore.ErrNoRecord) || batch.IsCorruption(err) {
+	if errors.Is(err, logstore.ErrNoRecord) || errors.Is(err, partition.ErrEndFell) || batch.IsCorruption(err) {
 		return only, nil
 	}
 	if err == nil && end.Offset < log.End {

@@ -14,6 +14,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 // A search gives up after mostReads reads, or mostBytes bytes. Only markers and aborted records make it read on.
@@ -92,7 +93,7 @@ func begin(ctx context.Context, log source.State) (s *search, err error) {
 
 func (s *search) result(err error) (timestamp int64, _ error) {
 	switch {
-	case err != nil:
+	case err != nil && !errors.Is(err, partition.ErrEndFell):
 		return 0, err
 	case !s.isFound:
 		return 0, logstore.ErrNoRecord

@@ -207,57 +207,29 @@ func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error)
 // Read implements source.Reader. It only looks at the indexes, so all cores can read one log.
 func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
 	span, err := l.log.SpanFrom(only.From, only.Since, int64(max(size, 1)))
-	if err != nil {
-		return source.Part{}, err
+	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
+		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.IsStable, only.ExcludesBatch)
 	}
-	to := min(span.Next, only.To)
-	end, err := l.log.ReadableEnd()
-	if end < min(to, l.log.EndOffset()) { // the rest waits for an open transaction
-		to = max(end, span.From)
-		span.Next = only.To
-		if l.log.Shared.StopsAtOpen { // a follower must come back to it
-			span.Next = to
-		}
-	}
-	part := &dirPart{log: l.log, from: span.From, to: to, only: only}
-	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: part.batches, IsCut: part.isCut}, err
+	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}, err
 }
-
-// dirPart has the functions of a source.Part.
-type dirPart struct {
-	log      *partition.Log
-	from, to int64
-	only     logstore.Selection
-	endFell  bool
-}
-
-func (p *dirPart) batches(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
-	return func(yield func(*batch.Records, error) bool) {
-		for records, err := range p.log.DecodeBatches(d, p.from, p.to, p.only.ExcludesBatch) {
-			p.endFell = errors.Is(err, partition.ErrEndFell)
-			if p.endFell || !yield(records, err) {
-				return
-			}
-		}
-	}
-}
-
-func (p *dirPart) isCut() bool { return p.endFell }
 
 // OpenTransactions implements source.Reader.
-func (l dirLog) OpenTransactions(_ context.Context, of source.State, from int64) (open source.OpenTransactions, err error) {
+func (l dirLog) OpenTransactions(ctx context.Context, of source.State, from int64) (open source.OpenTransactions, err error) {
 	if open.End, err = l.log.ReadableEnd(); err != nil {
-		return open, err
-	}
-	if err := of.Truncation.CheckCommits(l.log.Name(), of.End); err != nil {
 		return open, err
 	}
 	if logEnd := min(of.LogEnd, l.log.EndOffset()); open.End < logEnd { // the log may have been truncated
 		open.Waiting = logEnd - open.End
 		open.Since = l.log.TimestampAt(open.End)
 	}
-	open.LeftOut, err = l.log.CountPassed(from, of.End)
-	return open, err
+	if open.LeftOut, err = l.log.CountPassed(ctx, from, of.End); err != nil || !l.log.HasPassed() {
+		return open, err
+	}
+	// The writer may have committed the transaction just before it stopped, while the reader was at earlier records.
+	if err := l.log.Refresh(); err != nil {
+		return open, err
+	}
+	return open, of.Truncation.CheckCommits(l.log.Name(), of.End)
 }
 
 // ReadAhead implements source.Reader. It leaves that to the disk.

@@ -11,11 +11,12 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 // This file implements source.WholeTopics.
 
-func (s *Store) topicBounds(ctx context.Context, topic string, only logstore.Selection, isOpening bool) ([]source.Bounds, error) {
+func (s *Store) topicBounds(ctx context.Context, topic string, stable, isOpening bool) ([]source.Bounds, error) {
 	w := watcher{store: s, topics: source.Topics{topic}}
 	h, err := s.holding(ctx, topic)
 	if err != nil {
@@ -32,7 +33,7 @@ func (s *Store) topicBounds(ctx context.Context, topic string, only logstore.Sel
 	for i, p := range parts {
 		shown[i].TopicPartition = p.TopicPartition()
 		g.Go(func() (err error) {
-			all[i], err = s.boundsOf(ctx, p, only, isOpening)
+			all[i], err = s.boundsOf(ctx, p, stable, isOpening)
 			return err
 		})
 	}
@@ -43,7 +44,7 @@ func (s *Store) topicBounds(ctx context.Context, topic string, only logstore.Sel
 	return all, cmp.Or(w.checkPresent(), err, checkWhole(h))
 }
 
-func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, only logstore.Selection, isOpening bool) (source.Bounds, error) {
+func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, stable, isOpening bool) (source.Bounds, error) {
 	err := p.AwaitReady(ctx)
 	if err == nil && isOpening {
 		err = p.Refresh()
@@ -56,17 +57,11 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, only logsto
 	}
 	log := p.Files()
 	truncation := log.LastTruncation()
-	only.IsStable = only.IsStable || log.IsResumed()
-	end, err := readableEnd(log, !isOpening, only.IsStable)
-	if err == nil && !only.IsStable {
-		end, err = log.ReadableEndSince(only.Since, end)
-	}
+	end, err := readableEnd(log, !isOpening, stable || log.IsResumed())
 	if errors.Is(err, logstore.ErrLost) && end > 0 && s.SkipsCorrupt() {
 		err = nil
 	}
-	return source.Bounds{
-		Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation, MayPass: log.MayPass(),
-	}, err
+	return source.Bounds{Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation}, err
 }
 
 func newReader(p source.Partition, _ bool) source.Reader { return dirLog{p.(localPartition).Files()} }
@@ -95,7 +90,11 @@ func textSize(ctx context.Context, log source.Bounds, f logstore.Format, only lo
 		}
 	}
 	only.To = log.End
-	return p.Partition.Select(f, only).SizeContext(ctx)
+	size, err := p.Partition.Select(f, only).SizeContext(ctx)
+	if end := knownEnd(p).Offset; err == nil && end >= 0 && end < log.End {
+		return 0, partition.ErrEndFell
+	}
+	return size, err
 }
 
 func unmeasured(ctx context.Context, logs []source.Bounds, f logstore.Format, only logstore.Selection, most int64) (sum int64, _ error) {

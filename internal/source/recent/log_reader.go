@@ -3,6 +3,7 @@ package recent
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 
 	"klogfs/batch"
@@ -10,6 +11,7 @@ import (
 	"klogfs/internal/schema/serde"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 // These limit what one step reads of a partition, and what it keeps.
@@ -78,6 +80,9 @@ func (r *logReader) read(ctx context.Context, from, to int64, kept *picked) (isW
 			return err == nil, err
 		}
 		for records, err := range part.Batches(d) {
+			if errors.Is(err, partition.ErrEndFell) {
+				return false, nil
+			}
 			if err == nil {
 				err = kept.add(records, only)
 			}

@@ -18,7 +18,7 @@ import (
 
 // This file implements source.WholeTopics. It announces no partition's text, which would take round trips and fetches for each.
 
-func (s *Store) topicBounds(ctx context.Context, name string, _ logstore.Selection, isOpening bool) ([]source.Bounds, error) {
+func (s *Store) topicBounds(ctx context.Context, name string, _, isOpening bool) ([]source.Bounds, error) {
 	t, err := s.topic(ctx, name)
 	if err != nil {
 		return nil, err

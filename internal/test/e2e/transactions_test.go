@@ -102,15 +102,35 @@ func TestOpenTransactionOfLiveSource(t *testing.T) {
 		for _, view := range []string{"p-0/values", "topics/p/values", "p-0/offset/0..", "p-0/time/0..", "topics/p/time/0..", "groups/g/p-0/unread"} {
 			checkOutput(t, mount(t, b.Dir), "cat "+view, "v0")
 		}
+		for _, view := range []string{"p-0/values", "topics/p/values", "topics/p/time/0..1001", "topics/p/time/0..1"} {
+			want := fmt.Sprint(len("v0\n"), "\nv0")
+			if strings.HasSuffix(view, "..1") {
+				want = "0"
+			}
+			checkOutput(t, mount(t, b.Dir), "(wc -c <&3; cat <&4) 3< "+view+" 4< "+view, want)
+		}
 		point := mount(t, b.Dir)
 		for _, source := range []string{b.Dir, point, point + "/raw"} {
 			checkOutput(t, point, "klogfs cat "+source+" p", "v0\n"+waiting)
+			checkOutput(t, point, "klogfs cat --follow --until now "+source+" p", "v0\n"+waiting)
 			checkOutput(t, point, "klogfs cat --tail 100000 "+source+" p", "v0\n"+waiting)
 			checkOutput(t, point, "klogfs cat -c "+source+" p", waiting+"\n1")
 			checkOutput(t, point, "klogfs cat -o ..1 "+source+" p", "v0")
 		}
-		checkOutput(t, point, "cat p-0/values", "v0")
+		topic, err := os.Open(point + "/topics/p/values")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer topic.Close()
+		readNext(t, topic, "v0\n")
+		checkEnd(t, topic, io.EOF)
 		b.finish(batch.ControlCommit)
+		checkOutput(t, point, "wc -l < p-0/values", fmt.Sprint(b.end))
+		fixture.Until(t, func() error { // it looks for new records only now and then
+			_, err := topic.Read(make([]byte, len("v1\n")))
+			return err
+		})
+		readNext(t, topic, testbatch.Lines(2, b.end, "v"))
 		checkOutput(t, point, "cat p-0/values topics/p/values; klogfs cat . p", strings.Repeat(testbatch.Lines(0, b.end, "v"), 3))
 	})
 }
@@ -158,6 +178,39 @@ func TestPassedTransactionEnds(t *testing.T) {
 			}
 		}
 	})
+}
+
+// cat fails if a transaction that it has left out turns out to be committed.
+func TestCatPassesCommittedTransaction(t *testing.T) {
+	require(t, "bash")
+	fixture.Long(t)
+	t.Parallel()
+	b := newOpenTransaction(t, 100_000)
+	dir := t.TempDir()
+	fixture.WriteFile(t, dir+"/marker", testbatch.Marker(t, b.end, 7, batch.ControlCommit))
+	out, err := run(t, dir, "set -o pipefail; klogfs cat "+b.Dir+" p | (read -r; cat marker >> "+b.Path(0)+"; cat > /dev/null)")
+	if err == nil || !strings.Contains(out, "the transaction at offset 1 was left out while nobody wrote to the log, but is committed now") {
+		t.Errorf("cat says %q: %v", out, err)
+	}
+}
+
+// A store that takes no clients reads on behind the transactions that an earlier process has left, but not behind its own.
+// And a reader that commits doesn't replace a missing partition by an empty one.
+func TestTransactionLeftInStore(t *testing.T) {
+	require(t, "/dev/fuse", "bash")
+	t.Parallel()
+	dir := t.TempDir()
+	fixture.WriteFile(t, dir+"/left", testbatch.Txn(t, 0, 7, 1))
+	fixture.WriteFile(t, dir+"/own", testbatch.Txn(t, 0, 8, 1))
+	mounted := func(flags, line string) string {
+		return "klogfs mount --daemon -c log.retention.ms=-1 " + flags + " data mnt 2> /dev/null; (cd mnt/t-0 2> /dev/null; " + line + "); klogfs umount mnt"
+	}
+	mustRun(t, dir, mounted("", "mkdir mnt/t-0 mnt/t-1; cd mnt/t-0; echo a > write; cat ../../left > write.batch; echo b > write"))
+	checkOutput(t, dir, mounted("--listen 127.0.0.1:0", "cat values"), "a")
+	checkOutput(t, dir, mounted("", "echo c > write; cat values ../topics/t/values ../groups/g/t-0/unread; klogfs follow --from 0 --until now ../t-0"),
+		"a\nb\nc\na\nb\nc\na\na")
+	checkOutput(t, dir, mounted("", "cat ../../own > write.batch; echo d > write; cat values"), "a\nb\nc")
+	checkOutput(t, dir, "rm -r data/t-1; klogfs cat --group g --commit data t 2>&1 | grep -c 'the store lacks t-1'; ls -d data/t-*", "1\ndata/t-0")
 }
 
 func readNext(t *testing.T, f *os.File, want string) {
@@ -221,7 +274,7 @@ func TestKeysBehindOpenTransaction(t *testing.T) {
 	mustRun(t, keys, `for _ in 1 2 3 4 5; do (flock 9; read -r n <&9; echo $((n + 1)) > visits) 9< visits; done; echo a > new; echo b >> new; rm gone`)
 	checkOutput(t, keys, "ls; cat visits new", "new\nvisits\n46\na\nb")
 	checkOutput(t, point, "echo latest > groups/g/t-0/offset; cat groups/g/t-0/offset groups/g/t-0/lag", "2\n10")
-	checkOutput(t, point, "klogfs groups describe . g --long 2>&1 > /dev/null", `klogfs: warning: the lag waits for a transaction for 1 partition: `+
+	checkOutput(t, point, "klogfs groups describe . g --long 2>&1 > /dev/null", `klogfs: warning: an open transaction causes lag for 1 partition: `+
 		`t-0: the group "g" can't read 10 offsets, because a transaction has been open at offset 2 since 1970-01-01T00:00:01Z`)
 
 	fixture.WriteFile(t, point+"/t-0/write.batch", testbatch.Ended(t, batch.ControlCommit, 7, 0, 0, 1000))
