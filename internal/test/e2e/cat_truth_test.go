@@ -169,11 +169,12 @@ func TestCatOfBrokersMount(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	t.Parallel()
 	truth, logs := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs")
-	point := mount(t, "--isolation", "read_committed", logs)
+	point := mount(t, logs)
 	keep := func(r consumed) bool { return r.Topic == "txn" || r.Topic == "trimmed" }
 	checkCat(t, readTruth(t, truth, "read_committed"), keep, point, "txn", "trimmed")
 	checkCat(t, readTruth(t, truth, "read_uncommitted"), keep, point, "txn", "trimmed", "--isolation", "read_uncommitted")
-	checkCat(t, readTruth(t, truth, "read_committed"), keep, filepath.Join(point, "raw"), "txn", "trimmed", "--isolation", "read_committed")
+	checkCat(t, readTruth(t, truth, "read_committed"), keep, filepath.Join(point, "raw"), "txn", "trimmed")
+	checkCat(t, readTruth(t, truth, "read_uncommitted"), keep, mount(t, "--isolation", "read_uncommitted", logs), "txn", "trimmed")
 	for format, file := range map[string]string{"values": "values", "jsonl": "records.jsonl", "tsv": "records.tsv", "decoded": "decoded.jsonl"} {
 		for _, topic := range []string{"edge", "txn", "legacy-v0-gzip"} {
 			want, err := os.ReadFile(filepath.Join(point, topic+"-0", file))

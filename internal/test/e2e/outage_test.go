@@ -12,7 +12,7 @@ import (
 // 900 records.
 const lostCluster = `
 await() { for _ in $(seq 1200); do "$@" && return; sleep 0.1; done; return 1; }
-has() { [ "$(klogfs cat --count "$backup" sales)" -gt "$1" ]; }
+has() { [ "$(klogfs cat --isolation read_uncommitted --count "$backup" sales)" -gt "$1" ]; }
 produce() { exec kcat -q -b broker:9092 -P -K : -t sales -X "transactional.id=$1" 2> /dev/null; }
 klogfs topic create cluster --topic sales --partitions 14 > /dev/null
 seq 900 | sed 's/.*/&:&/' | produce first
@@ -61,7 +61,7 @@ func TestLostCluster(t *testing.T) {
 				},
 				console.Example{Command: `klogfs restore --until "$(sed -n 's/.* --until //p' plan)" "$backup" whole > script 2> messages`},
 				console.Example{Command: "cmp script whole/enable-retention.sh && ! grep 'some partitions only' messages"},
-				console.Example{Command: "klogfs cat --isolation read_committed --count whole sales", Want: "900\n"},
+				console.Example{Command: "klogfs cat --count whole sales", Want: "900\n"},
 				console.Example{
 					Command: `klogfs serve --temporary -- sh -c 'for flag in --dry-run ""; do
 						klogfs restore $flag "$0" kafka://$KAFKA_BOOTSTRAP_SERVERS 2>&1 > /dev/null; done' "$backup"`,
