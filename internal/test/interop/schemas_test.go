@@ -3,6 +3,7 @@ package interop
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math/big"
@@ -11,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"klogfs/internal/test/fixture"
@@ -35,21 +37,22 @@ func testSchemas(t *testing.T, set *sourceSet) {
 		t.Fatal(err)
 	}
 	user, password, _ := strings.Cut(python.UserInfo, ":")
-	checkRegistry := func(t *testing.T) {
+	checkRegistry := func(t *testing.T, undecodable string) {
 		registry.User = url.UserPassword(user, password)
 		flags := []string{"--schemas-topic", "missing", "--schema-registry", registry.String()}
-		python.check(t, newMount(t, set.logDir, flags...), "kafka://"+set.server, flags...)
+		python.check(t, newMount(t, set.logDir, flags...), "kafka://"+set.server, undecodable, flags...)
 	}
 	t.Run("wrong password", func(t *testing.T) {
 		registry.User = url.UserPassword(user, "not-"+password)
 		m := newMount(t, set.logDir, "--schemas-topic", "missing", "--schema-registry", registry.String())
-		checkAllFail(t, m.read("schemas.avro-0", "offset", "0..3.decoded.jsonl"), 3)
+		m.checkUndecodable("schemas.avro-0/offset/0..3.decoded.jsonl")
+		checkAllFail(t, m.read("schemas.avro-0", "offset", "0..3.jsonl"), 3)
 		fixture.Eventually(t, func() bool { return m.stderr.Count("401") > 0 })
 		if m.stderr.Count("s3cret") > 0 {
 			t.Error("the log has the password")
 		}
 	})
-	t.Run("registry", checkRegistry)
+	t.Run("registry", func(t *testing.T) { checkRegistry(t, "") })
 	written := maps.Clone(python.Topics) // the next tests add records
 	t.Run("encode", func(t *testing.T) {
 		testEncoding(t, python, cluster.in(t), clusterShell{t, t.TempDir(), set.server}, registry.String())
@@ -60,7 +63,8 @@ func testSchemas(t *testing.T, set *sourceSet) {
 	}
 	t.Run("served", func(t *testing.T) { testServedRegistry(t, python, set.logDir, written) })
 	python.stop(t)
-	t.Run("cache of the registry", checkRegistry)
+	// One topic has a schema ID that was never registered, which only a registry that answers can tell.
+	t.Run("cache of the registry", func(t *testing.T) { checkRegistry(t, "schemas.mixed") })
 
 	copyTopic(cluster, store, "_schemas")
 	for topic := range python.Topics {
@@ -73,7 +77,7 @@ func testSchemas(t *testing.T, set *sourceSet) {
 			for topic := range python.Topics {
 				m.waitForRecords(topic, cluster)
 			}
-			python.check(t, m, s.from)
+			python.check(t, m, s.from, "")
 		})
 	}
 }
@@ -142,7 +146,8 @@ func (m *mount) waitForRecords(topic string, other *mount) {
 }
 
 // check compares the files of a mount, and the output of klogfs cat for a source, with the expected JSON.
-func (s *serializers) check(t *testing.T, m *mount, from string, flags ...string) {
+// For the topic undecodable, the format decoded must fail, and the formats with the exact bytes must go on.
+func (s *serializers) check(t *testing.T, m *mount, from, undecodable string, flags ...string) {
 	cat := func(topic string, args ...string) []byte {
 		out, _ := runProgram(t, 0, klogfsBinary(t), slices.Concat([]string{"cat"}, flags, args, []string{from, topic})...)
 		return []byte(out)
@@ -154,12 +159,18 @@ func (s *serializers) check(t *testing.T, m *mount, from string, flags ...string
 			lines, decoded = append(lines, r.Line), append(decoded, r.Decoded)
 			single = append(single, m.read(topic+"-0", "offset", fmt.Sprint(offset, ".json"))...)
 		}
-		checkJSON(t, topic+": decoded.jsonl", splitLines(m.read(topic+"-0", "decoded.jsonl")), lines)
 		checkJSON(t, topic+": a range", splitLines(m.read(topic+"-0", "offset", "3..17.decoded.jsonl")), lines[3:17])
 		checkJSON(t, topic+": records.jsonl", decodedFields(t, m.read(topic+"-0", "records.jsonl")), decoded)
 		checkJSON(t, topic+": offset/<n>.json", decodedFields(t, single), decoded)
-		checkJSON(t, topic+": cat --format decoded", splitLines(cat(topic, "--format", "decoded")), lines)
 		checkJSON(t, topic+": cat --format jsonl", decodedFields(t, cat(topic, "--format", "jsonl")), decoded)
+		if topic == undecodable {
+			m.checkUndecodable(topic + "-0/decoded.jsonl")
+			_, messages := runProgram(t, 2, klogfsBinary(t), slices.Concat([]string{"cat", "--format", "decoded"}, flags, []string{from, topic})...)
+			checkContains(t, "the messages of cat --format decoded", messages, "is unreachable")
+			continue
+		}
+		checkJSON(t, topic+": decoded.jsonl", splitLines(m.read(topic+"-0", "decoded.jsonl")), lines)
+		checkJSON(t, topic+": cat --format decoded", splitLines(cat(topic, "--format", "decoded")), lines)
 	}
 
 	// The bytes of the records have none of these patterns.
@@ -184,10 +195,18 @@ func (s *serializers) check(t *testing.T, m *mount, from string, flags ...string
 	}
 }
 
-// checkAllFail checks that decoded.jsonl has n lines, and that each has an error.
+// checkUndecodable checks that a view fails, because it needs a registry that gives no answer.
+func (m *mount) checkUndecodable(name string) {
+	m.t.Helper()
+	if err := m.tryRead(name); !errors.Is(err, syscall.EIO) {
+		m.t.Errorf("read %s: got %v, want EIO", name, err)
+	}
+}
+
+// checkAllFail checks that records.jsonl has n lines, and that each has an error in place of the decoded record.
 func checkAllFail(t *testing.T, text []byte, n int) {
 	t.Helper()
-	if found := regexp.MustCompile(`(?m)^\{"base64":"[^"]+","error":".+"\}$`).FindAll(text, -1); len(found) != n {
+	if found := regexp.MustCompile(`(?m)^\{.*"decoded":\{.*"error":".+\}$`).FindAll(text, -1); len(found) != n {
 		t.Errorf("want %d lines with an error, got:\n%s", n, text)
 	}
 }
