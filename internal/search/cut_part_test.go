@@ -2,6 +2,7 @@ package search_test
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -47,22 +48,17 @@ func TestCommitAfterCutPart(t *testing.T) {
 		if err != nil || only.From > 100 || part.Next <= 100 {
 			return part, err
 		}
-		d := batch.NewDecoding()
-		defer d.Release()
-		for _, err := range part.Batches(d) { // meets the transaction before the next part is read
-			if err != nil {
-				return part, err
+		batches := part.Batches
+		part.Batches = func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
+			return func(yield func(*batch.Records, error) bool) {
+				batches(d)(yield)
+				b.Append(0, testbatch.Marker(t, end, 7, batch.ControlCommit))
+				if _, err := src.Watch(source.Topics{"*"}).Logs(ctx); err != nil { // makes the store notice
+					t.Error(err)
+				}
 			}
 		}
-		only.To = 100
-		before, err := log.Read(ctx, only, 1)
-		if err != nil {
-			return part, err
-		}
-		part.Batches = before.Batches
-		b.Append(0, testbatch.Marker(t, end, 7, batch.ControlCommit))
-		_, err = src.Watch(source.Topics{"*"}).Logs(ctx) // makes the store notice
-		return part, err
+		return part, nil
 	}
 	run(t, &wrapper{Source: src, read: read}, allValues()).check(t, testbatch.Lines(0, 100, "a"), nil)
 }

@@ -23,7 +23,7 @@ func (t *openInTopic) add(p source.State, open source.OpenTransactions) {
 	isOlder := open.Since != nil && (t.oldest.Since == nil || *open.Since < *t.oldest.Since)
 	if open.Waiting > 0 && (t.waiting == 0 || isOlder) {
 		t.oldest = open
-		t.in = p.TopicPartition.String()
+		t.in = p.String()
 	}
 	t.waiting += open.Waiting
 }
@@ -74,8 +74,8 @@ func (s *Search) reportOpen(ctx context.Context, parts []source.State) error {
 
 // openIn returns what open transactions keep from the selected offsets of a partition.
 func (s *Search) openIn(ctx context.Context, p source.State, from int64) (source.OpenTransactions, error) {
-	if p.Err != nil { // it was reported
-		return source.OpenTransactions{}, nil
+	if p.Err != nil {
+		return source.OpenTransactions{}, nil //nolint:nilerr // it was reported
 	}
 	p = s.opts.Offsets.limit(p)
 	p.LogEnd = min(p.LogEnd, *cmp.Or(s.opts.Offsets.To, &p.LogEnd))

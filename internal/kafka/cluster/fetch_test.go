@@ -25,7 +25,7 @@ func TestUnknownServerError(t *testing.T) {
 			return true
 		})
 		_, err := b.dial(login.Config{}).Fetch(t.Context(), b.replica(0), 0, OneBatch, 0)
-		if !IsTemporary(err) || !strings.Contains(err.Error(), b.Broker.String()+" answers UNKNOWN_SERVER_ERROR") {
+		if !IsTemporary(err) || !strings.Contains(err.Error(), b.String()+" answers UNKNOWN_SERVER_ERROR") {
 			t.Errorf("%s: got %v, want a temporary error", name, err)
 		}
 	}
