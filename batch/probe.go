@@ -1,5 +1,7 @@
 package batch
 
+import "encoding/binary"
+
 // A Probe looks for records with a field that may not be text.
 type Probe struct {
 	// Keys and Values select the fields that must not begin with the byte 0 or 1.
@@ -13,27 +15,63 @@ type Probe struct {
 func (rs *Records) MayFind(p *Probe) bool {
 	b := rs.b
 	for at := rs.at; at < len(b); {
-		size, field := lengthOrNull(b, at)
+		size, body := lengthOrNull(b, at)
 		if size <= 0 {
 			return true
 		}
-		at = field + size
-		field = afterVarint(b, field+1) // the attributes and the timestamp
-		field = afterVarint(b, field)   // the offset
-		size, field = lengthOrNull(b, field)
-		if p.Keys && size > 0 && beginsLow(b, field) {
+		end := body + size
+		keyLength := afterVarint(b, afterVarint(b, body+1)) // after the attributes, the timestamp and the offset
+		size, key := lengthOrNull(b, keyLength)
+		isKeyProbed := p.Keys && size > 0
+		if isKeyProbed && beginsLow(b, key) {
 			return true
 		}
-		size, field = lengthOrNull(b, field+max(size, 0))
-		if p.Values && size > 0 && beginsLow(b, field) {
+		valueLength := key + max(size, 0)
+		size, value := lengthOrNull(b, valueLength)
+		if p.Values && size > 0 && beginsLow(b, value) {
 			return true
 		}
-		headers := field + max(size, 0)
-		if headers+1 != at && p.mayFindHeader(b, headers, at) {
+		headers := value + max(size, 0)
+		if headers+1 != end && p.mayFindHeader(b, headers, end) {
 			return true
 		}
+		if headers+1 == end && !isKeyProbed {
+			end = skipAlike(b, at, end, shape{body - at, keyLength - at, key - at, valueLength - at, value - at})
+		}
+		at = end
 	}
 	return rs.stream != nil
+}
+
+// A shape has the positions of the fields in a record without headers.
+type shape struct{ body, keyLength, key, valueLength, value int }
+
+// skipAlike passes the records that have the shape of the one at model, and whose value doesn't begin with 0 or 1. Most neighbors do,
+// and comparing them takes half the time of parsing.
+func skipAlike(b []byte, model, at int, s shape) int {
+	limit := len(b) - s.valueLength - 8
+	valueWidth := s.value - s.valueLength
+	if at >= limit || s.key > 8 || s.body > 2 || valueWidth > 2 {
+		return at
+	}
+	// The widths of the numbers must be the same, and so must the length of the key.
+	headMask := (0x8080808080808080 | ^uint64(0)<<(8*s.keyLength)) & (1<<(8*s.key) - 1)
+	head := binary.LittleEndian.Uint64(b[model:]) & headMask
+	valueMask := uint32(0x8080) >> (8 * (2 - valueWidth))
+	valueHead := binary.LittleEndian.Uint32(b[model+s.valueLength:]) & valueMask
+	sizeHigh, valueHigh := uint64(s.body-1)*0x3f80, uint32(valueWidth-1)*0x3f80
+	firstByte := uint32(0xfe) << (8 * valueWidth)
+	rest := 2 * (s.value - s.body + 1) // as varints count
+	for at < limit {
+		h := binary.LittleEndian.Uint64(b[at : at+8])
+		v := binary.LittleEndian.Uint32(b[at+s.valueLength : at+s.valueLength+4])
+		size := int(h&0x7f | h>>1&sizeHigh)
+		if h&headMask != head || v&valueMask != valueHead || v&firstByte == 0 || size != int(v&0x7f|v>>1&valueHigh)+rest {
+			break
+		}
+		at += s.body + size>>1
+	}
+	return at
 }
 
 // mayFindHeader looks at the headers of a record, which begin with their number.
