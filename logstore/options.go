@@ -58,9 +58,6 @@ type Options struct {
 	Isolation txn.Isolation
 	// StopsAtOpen ends reading at an open transaction even then. Set it for readers that follow the logs, or commit offsets.
 	StopsAtOpen bool
-	// ResumesTransactions must be set if producers can go on with the transactions that an earlier process has left open in a
-	// writable store. Otherwise these count as aborted, too.
-	ResumesTransactions bool
 	// HasWriter reports whether another process writes to a log directory. Nil means that its lock decides.
 	HasWriter func(dir string) bool
 	// MeasureAtOnce is how many bytes of a log Announce of a view measures to return an exact size. If more

@@ -181,7 +181,6 @@ func newStore(opts Options) *Store {
 	s.cleaner = clean.New(s.logs, s.opts.Config)
 	s.groups = newGroups(s)
 	s.logs.StopsAtOpen = opts.StopsAtOpen
-	s.logs.ResumesTransactions = opts.ResumesTransactions
 	s.logs.HasWriter = s.hasWriter
 	s.logs.BeforeAppend = s.groups.BeforeAppend
 	s.logs.AfterFirstRecord = s.afterFirstRecord

@@ -53,7 +53,7 @@ func (e *mountEndpoint) close() {
 }
 
 // serveClients lets Kafka's clients use a store that is about to be mounted, from when it is mounted until it is closed.
-// Without an endpoint, it only finishes the transactions that an earlier process has left: followers wait for them.
+// Without an endpoint, it only finishes the transactions that an earlier process has left: they would hide all later records.
 func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.Logger) error {
 	store, closeStore, mounted := s.Source.(*local.Store), s.close, s.mounted
 	if e == nil {

@@ -76,7 +76,6 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 		return nil, err
 	}
 	opts.Background = true
-	opts.ResumesTransactions = endpoint != nil
 	opened, err := openSource(c, from, source.Options{Options: opts}, hint)
 	for start := time.Now(); errors.Is(err, logstore.ErrLocked) && c.Bool("wait-for-lock") && time.Since(start) < timeout; {
 		time.Sleep(interval)

@@ -19,8 +19,6 @@ type Env struct {
 	Isolation txn.Isolation
 	// StopsAtOpen makes all readers stop at an open transaction, as stable readers do.
 	StopsAtOpen bool
-	// ResumesTransactions is set if producers can go on with the transactions that are open when an own log is opened.
-	ResumesTransactions bool
 	// HasWriter reports whether another process writes to a log directory, so that its open transactions may still end.
 	HasWriter func(*logdir.Dir) bool
 	// Expiration is producer.id.expiration.ms.

@@ -85,7 +85,6 @@ func (p *Log) load() error {
 	if !p.Env.Own {
 		return nil
 	}
-	p.noteOrphans()
 	p.restoreMetadata()
 	return p.startEpoch(epochErr)
 }

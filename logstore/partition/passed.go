@@ -13,10 +13,9 @@ import (
 	"klogfs/logstore/txn"
 )
 
-// Passed is an open transaction that counts as aborted, because its producer can't reach the log: nobody was writing to
-// that when a reader came, or it is our own and takes no clients. Otherwise the transaction would hide all later records.
-// If the writer comes back, those readers go no further than they
-// could before, until the transaction ends. If it is committed, what they have read lacks its records.
+// Passed is an open transaction that counts as aborted, because nobody was writing to its log when a reader came. Otherwise
+// the transaction would hide all later records. If the writer comes back, those readers go no further than they could before,
+// until the transaction ends. If it is committed, what they have read lacks its records.
 type Passed struct {
 	// First is the offset of its first batch.
 	First     int64
@@ -56,20 +55,11 @@ type passing struct {
 	passed      atomic.Pointer[passedLog]
 	hasPassed   atomic.Bool
 	lateCommits atomic.Int64
-	// orphansBelow is the end of our own log when it was opened, if it had open transactions that nobody resumes. Else it is 0.
-	orphansBelow atomic.Int64
-}
-
-// noteOrphans is called when our own log was opened.
-func (p *Log) noteOrphans() {
-	if !p.Shared.ResumesTransactions && p.Txns.HasOpen() {
-		p.orphansBelow.Store(p.EndOffset())
-	}
 }
 
 // MayPass reports whether readers that aren't stable may ever pass a transaction.
 func (p *Log) MayPass() bool {
-	return p.ReadsCommitted() && !p.Shared.StopsAtOpen && (!p.Env.Own || p.orphansBelow.Load() > 0)
+	return p.ReadsCommitted() && !p.Shared.StopsAtOpen && !p.Env.Own
 }
 
 // passedLog is the end that a log had while nobody wrote to it, and the transactions below it that are still open.
@@ -105,7 +95,7 @@ func (p *Log) PassedOffsets() (firsts []int64) {
 // IsResumed reports whether readers pass a transaction although the writer is back. New readers should then stop there, as they
 // would if nobody had passed it.
 func (p *Log) IsResumed() bool {
-	return !p.Env.Own && p.passed.Load() != nil && p.Shared.HasWriter(p.Dir)
+	return p.passed.Load() != nil && p.Shared.HasWriter(p.Dir)
 }
 
 // HasPassed reports whether readers have ever passed a transaction.
@@ -130,8 +120,8 @@ func (p *Log) passOpen(firstOpen, end int64) (int64, error) {
 		return 0, err
 	}
 	now := passedLog{end: min(old.end, p.EndOffset()), byProducer: map[int64]*Passed{}}
-	if firstOpen < end && now.end < end {
-		now.end = max(now.end, p.abandonedEnd(open, end))
+	if firstOpen < end && now.end < end && !p.Shared.HasWriter(p.Dir) {
+		now.end = end
 	}
 	for producer, first := range open {
 		if t := old.byProducer[producer]; t != nil && t.First == first {
@@ -147,19 +137,6 @@ func (p *Log) passOpen(firstOpen, end int64) (int64, error) {
 		p.passed.Store(&now)
 	}
 	return max(firstOpen, now.end), nil
-}
-
-// abandonedEnd returns the offset, at most end, below which no producer can end one of some open transactions.
-func (p *Log) abandonedEnd(open map[int64]int64, end int64) int64 {
-	if !p.Env.Own && p.Shared.HasWriter(p.Dir) {
-		return 0
-	}
-	for _, first := range open {
-		if p.Env.Own && first >= p.orphansBelow.Load() {
-			end = min(end, first)
-		}
-	}
-	return end
 }
 
 // reviewPassed finds the passed transactions that were committed, so that new readers get their records.

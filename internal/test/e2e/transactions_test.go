@@ -194,22 +194,20 @@ func TestCatPassesCommittedTransaction(t *testing.T) {
 	}
 }
 
-// A store that takes no clients reads on behind the transactions that an earlier process has left, but not behind its own.
+// A store's writable mount waits for a transaction that an earlier process has left, because its producer can go on.
 // And a reader that commits doesn't replace a missing partition by an empty one.
 func TestTransactionLeftInStore(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	t.Parallel()
 	dir := t.TempDir()
 	fixture.WriteFile(t, dir+"/left", testbatch.Txn(t, 0, 7, 1))
-	fixture.WriteFile(t, dir+"/own", testbatch.Txn(t, 0, 8, 1))
+	fixture.WriteFile(t, dir+"/marker", testbatch.Marker(t, 0, 7, batch.ControlCommit))
 	mounted := func(flags, line string) string {
 		return "klogfs mount --daemon -c log.retention.ms=-1 " + flags + " data mnt 2> /dev/null; (cd mnt/t-0 2> /dev/null; " + line + "); klogfs umount mnt"
 	}
 	mustRun(t, dir, mounted("", "mkdir mnt/t-0 mnt/t-1; cd mnt/t-0; echo a > write; cat ../../left > write.batch; echo b > write"))
-	checkOutput(t, dir, mounted("--listen 127.0.0.1:0", "cat values"), "a")
-	checkOutput(t, dir, mounted("", "echo c > write; cat values ../topics/t/values ../groups/g/t-0/unread; klogfs follow --from 0 --until now ../t-0"),
-		"a\nb\nc\na\nb\nc\na\na")
-	checkOutput(t, dir, mounted("", "cat ../../own > write.batch; echo d > write; cat values"), "a\nb\nc")
+	checkOutput(t, dir, mounted("--read-only", "cat values"), "a\nb")
+	checkOutput(t, dir, mounted("", "cat values ../topics/t/values; cat ../../marker > write.batch; wc -l < values"), "a\na\n3")
 	checkOutput(t, dir, "rm -r data/t-1; klogfs cat --group g --commit data t 2>&1 | grep -c 'the store lacks t-1'; ls -d data/t-*", "1\ndata/t-0")
 }
 
