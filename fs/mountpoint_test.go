@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
@@ -40,6 +41,7 @@ func TestCheckPlace(t *testing.T) {
 
 // TestMountPointAtLogDir checks that a mount can't hide a log directory, or a part of one.
 func TestMountPointAtLogDir(t *testing.T) {
+	fixture.Require(t, "/dev/fuse")
 	dir, other := t.TempDir(), t.TempDir()
 	logs := filepath.Join(dir, "logs")
 	teststore.Open(t, other, logstore.Options{})
@@ -50,9 +52,6 @@ func TestMountPointAtLogDir(t *testing.T) {
 		other:                    "is a log directory",
 	} {
 		_, err := CheckMountPoint(point, []string{logs})
-		if errors.Is(err, ErrNoFUSE) {
-			t.Skip(err)
-		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", point, err, want)
 		}

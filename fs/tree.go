@@ -37,7 +37,8 @@ func Tree() []Part {
 			file("<p>/offset/earliest <p>/offset/latest", "Links to the first and the last record."),
 			file("<p>/time/<t>", "A link to the first record at or after a time: `2026-12-17T14:00`, `14:00`, `-15m`, or what `date -Is` prints."),
 			file("<p>/offset/<a>..<b> <p>/time/<t1>..<t2>",
-				"The records from the first offset or time up to, but not including, the second. You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`. `mount --grace` ends a range of times early."),
+				"The records from the first offset or time up to, but not including, the second. "+
+					"You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`. `mount --grace` ends a range of times early."),
 			file("topics/<topic>/values topics/<topic>/records.jsonl topics/<topic>/records.tsv topics/<topic>/decoded.jsonl topics/<topic>/time/<t1>..<t2>",
 				"The same views for all partitions, in the order of time, as `klogfs cat` prints them. `ls` hides them."),
 			file("topics/<topic>/follow topics/<topic>/follow.jsonl topics/<topic>/follow.decoded.jsonl",

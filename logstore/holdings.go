@@ -19,7 +19,7 @@ type Holding struct {
 	ID string
 	// Present has the partitions that are there, in order.
 	Present []*Partition
-	// Missing has the numbers of the others, as far as the directories tell of them.
+	// Missing has the numbers of the other partitions that the directories show.
 	Missing []int32
 	// Copying has those of Present that are being moved to their broker, so that they may have only their first records.
 	Copying []int32

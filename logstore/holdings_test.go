@@ -105,7 +105,7 @@ func checkHolding(t *testing.T, s *logstore.Store, want string) {
 	}
 }
 
-// Whatever a broker's disk tells of other partitions counts, unless the broker may be about to create or delete directories.
+// A partition is missing if a broker's disk shows that it exists, unless the broker may be about to create or delete directories.
 func TestHoldingsOfBroker(t *testing.T) {
 	const old = metalog.CatchUpTime
 	checkpoint := func(n *nodeDisk) {

@@ -44,7 +44,14 @@ func (m Medium) OpenBest(dirs []string, topics func(name string) bool) (_ *logst
 }
 
 func openReadOnly(d disk.FS, dirs []string, topics func(name string) bool) (*logstore.Store, error) {
-	return logstore.Open(dirs, logstore.Options{Disk: d, ReadOnly: true, MustExist: true, ByHand: true, Topics: topics, Isolation: logstore.ReadUncommitted})
+	return logstore.Open(dirs, logstore.Options{
+		Disk:      d,
+		ReadOnly:  true,
+		MustExist: true,
+		ByHand:    true,
+		Topics:    topics,
+		Isolation: logstore.ReadUncommitted,
+	})
 }
 
 func (m Medium) isNoBrokerDisk(dir string) bool {

@@ -43,7 +43,11 @@ func mountRecordFlags() []cli.Flag {
 	return []cli.Flag{
 		isolationFlag(),
 		onCorruptFlag(),
-		&cli.StringFlag{Name: "grace", DefaultText: "no limit", Usage: "read less for time/T1..T2, by assuming that timestamps are at most `DURATION` out of order"},
+		&cli.StringFlag{
+			Name:        "grace",
+			DefaultText: "no limit",
+			Usage:       "read less for time/T1..T2, by assuming that timestamps are at most `DURATION` out of order",
+		},
 		&cli.StringFlag{Name: "compression", Value: "none", Usage: "`CODEC`: compress records with gzip, snappy, lz4 or zstd"},
 		partitionerFlag("murmur2_random"),
 		boolFlag("write-behind", "let a write return before the cluster has its lines"),

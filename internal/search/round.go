@@ -235,7 +235,7 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 		return ctx.Err()
 	case s.isStrict:
 		return err
-	case errors.Is(err, partition.ErrEndFell): // reportOpen tells of it
+	case errors.Is(err, partition.ErrEndFell): // reportOpen reports the transaction
 		return nil
 	case errors.Is(err, source.ErrUnavailable) && !s.follows: // each partition might wait as long
 		return err

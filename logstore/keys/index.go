@@ -42,7 +42,14 @@ type Index struct {
 
 // New returns the index of a log. Call Follow to keep it up to date.
 func New(log *partition.Log, budget *Budget) *Index {
-	return &Index{log: log, seed: maphash.MakeSeed(), ready: make(chan struct{}), building: budget.building, table: table{budget: budget}, open: map[int64]int64{}}
+	return &Index{
+		log:      log,
+		seed:     maphash.MakeSeed(),
+		ready:    make(chan struct{}),
+		building: budget.building,
+		table:    table{budget: budget},
+		open:     map[int64]int64{},
+	}
 }
 
 // Follow reads new records every second, so that Find has little to do. It returns when the

@@ -55,7 +55,7 @@ type Log interface {
 	// of one of these segments, and the index of that segment. It returns 0 if there is none.
 	NewestSnapshot(segs []*segment.Segment) ([]index.ProducerEntry, int)
 	// SnapshotAtEnd returns the snapshot that a clean shutdown has left at the end of the last of these segments,
-	// with its offset and position. ok is false if there is none.
+	// with its offset and position. ok is false if that segment has no such snapshot.
 	SnapshotAtEnd(segs []*segment.Segment) (_ []index.ProducerEntry, offset, pos int64, ok bool)
 	CountCorruption(err error)
 }

@@ -37,7 +37,9 @@ func (v *Views) Follow(f format.Format) (*Follower, error) {
 
 // startAt lets the next read begin at an offset.
 func (f *Follower) startAt(offset int64) {
-	f.r, f.start, f.pos = f.all.with(StableFrom(offset)).Open(), offset, 0
+	f.r = f.all.with(StableFrom(offset)).Open()
+	f.start = offset
+	f.pos = 0
 }
 
 // Close closes the follower. No Read may be in progress.

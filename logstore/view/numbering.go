@@ -62,7 +62,7 @@ func (v *View) Numbering(ctx context.Context) (uint64, error) {
 	if cleaned == 0 {
 		cleaned = sizesOf(known.Cleaned, max(only.From, v.generation.start), only.To)
 	}
-	// The order keeps the numbers that earlier releases have given.
+	// Log shippers store the number. If these arguments or their order change, they repeat all records.
 	number := fingerprint.Of(first, cleaned, v.leftOut(), known.Losses.Newest(first, only.To), schemaChanges)
 	v.numbering.Store(&number)
 	return number, nil

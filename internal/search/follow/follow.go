@@ -107,7 +107,9 @@ func (f *follower) seekTime(ms int64) error {
 		return nil
 	}
 	// The records of an open transaction may be late enough, too.
-	f.next, f.printed, f.last = min(offset, f.next), 0, printedRecord{}
+	f.next = min(offset, f.next)
+	f.printed = 0
+	f.last = printedRecord{}
 	return err
 }
 
@@ -410,7 +412,7 @@ func (f *follower) confirm() error {
 	return nil
 }
 
-// latest returns the offset of the last record, or −1 if there is none. It is below all open transactions.
+// latest returns the offset of the last record before any open transaction. It returns −1 if the log has no such record.
 func (f *follower) latest() (int64, error) {
 	target, err := os.Readlink(f.path("offset", "latest"))
 	if errors.Is(err, os.ErrNotExist) {

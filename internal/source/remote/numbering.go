@@ -110,7 +110,7 @@ func (t *Text) Numbering(ctx context.Context) (uint64, error) {
 		}
 		return fingerprint.Of(x.begun.UnixNano()), nil
 	}
-	// The order keeps the numbers that earlier releases have given.
+	// Log shippers store the number. If these arguments or their order change, they repeat all records.
 	number := fingerprint.Of(x.first, x.removed(ctx), h.file.History().Losses.Newest(x.first, x.only.To), schemaChanges)
 	lacksAborted := x.lacksAborted(h)
 	if lacksAborted { // otherwise both isolation levels have the same text
