@@ -48,7 +48,7 @@ func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	err := n.m.refresh(ctx, n.p)
+	err := n.m.refreshToRead(ctx, n.p)
 	var f Follower
 	if err == nil {
 		err = n.m.untilEnded(ctx, func(ctx context.Context) (err error) {

@@ -38,9 +38,20 @@ func (m *Mount) await(ctx context.Context, p Partition) syscall.Errno {
 	return toErrno(kernel.UntilTerminated(ctx, p.AwaitReady))
 }
 
+// refreshToRead is like refresh, but fails for an incomplete topic of a backup.
+func (m *Mount) refreshToRead(ctx context.Context, p Partition) error {
+	if err := m.can.CheckComplete(p.TopicPartition().Topic); err != nil {
+		return err
+	}
+	return m.refresh(ctx, p)
+}
+
 // awaitTransactions waits until it is known which records are committed, or the caller is terminated. Then
-// records can be found quickly.
+// records can be found quickly. It fails for an incomplete topic of a backup.
 func (m *Mount) awaitTransactions(ctx context.Context, p Partition) syscall.Errno {
+	if err := m.can.CheckComplete(p.TopicPartition().Topic); err != nil {
+		return m.errno("find records", p.Name(), err)
+	}
 	return m.errno("read transactions", p.Name(), kernel.UntilTerminated(ctx, p.AwaitTransactions))
 }
 

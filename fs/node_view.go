@@ -112,7 +112,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	if err := n.m.refresh(ctx, n.p); err != nil {
+	if err := n.m.refreshToRead(ctx, n.p); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
 	if r, ok := n.reader().(TextReader); ok {

@@ -68,6 +68,10 @@ type Options struct {
 	Schemas format.Registry
 	// SkipCorrupt makes views skip damaged batches. Otherwise, reading stops there with an error.
 	SkipCorrupt bool
+	// AcceptLoss lets commands read what a backup has, although it is known to lack something.
+	AcceptLoss bool
+	// ReadsOnce says that the reader won't get what a running mirror copies later. So an incomplete topic fails even then.
+	ReadsOnce bool
 
 	// MaxOpenFiles limits the number of files that are kept open. 0 means 256, or a quarter of the
 	// process's limit if that is less.

@@ -37,6 +37,7 @@ as for grep -E.`,
 			group("Reading",
 				isolationFlag(),
 				onCorruptFlag(),
+				acceptLossFlag(),
 				&cli.StringFlag{Name: "grace", DefaultText: "no limit", Usage: "read less, by assuming that timestamps are at most `DURATION` out of order"},
 				&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "sort at most `BYTES` in memory"},
 				decodeMemoryFlag(),
@@ -155,6 +156,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		store.Log = log
 	}
 	store.Topics = topicsToOpen(c, topics)
+	store.ReadsOnce = !opts.Follow
 	store.StopsAtOpen = opts.Follow || c.Bool("commit")
 	reading := source.Options{
 		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,

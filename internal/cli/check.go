@@ -37,7 +37,7 @@ func checkCommand() *cli.Command {
 
 Reads every record batch, index and checkpoint, and prints a line for each problem. Lines that begin
 with "note" are harmless. LOGDIR may belong to a store, a mirror or a broker, and may be in use.
-The command changes nothing.`,
+The command changes nothing. It exits with 3 for damage, and with 4 for an incomplete backup.`,
 		OnUsageError: usageError,
 		Action:       checkAction,
 		Flags: slices.Concat(
@@ -94,6 +94,7 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 	if err := checkUnmerged(c, from, printer.topics); err != nil {
 		return hint(err)
 	}
+	incomplete := checkComplete(c, from, printer.topics) // before the logs are read
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	pending := startVerdict(ctx, c, from, opts)
@@ -111,7 +112,7 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 			printer.print(f)
 		}
 	}
-	if !asksForVerdict(c) && printer.Damage == 0 { // a verdict has this among its problems
+	if !asksForVerdict(c) && printer.Damage == 0 && incomplete == nil { // a verdict has this among its problems
 		if err := printer.topics.requireMatches(); err != nil {
 			return err
 		}
@@ -119,8 +120,22 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 	if err := printVerdict(c, result, printer.Damage > 0); err != nil {
 		return err
 	}
-	if asksForVerdict(c) && printer.Damage == 0 {
+	switch {
+	case printer.Damage > 0:
+		return nil
+	case asksForVerdict(c):
 		return verdictError(result)
+	}
+	return incomplete
+}
+
+// checkComplete returns an error if a mirror has never had all of a checked topic.
+func checkComplete(c *cli.Context, from *backupSource, topics *checkedTopics) error {
+	if c.Bool("accept-loss") {
+		return nil
+	}
+	if err := from.RequireComplete(from.dirs, topics.has); err != nil {
+		return notGoodError{err}
 	}
 	return nil
 }

@@ -28,11 +28,18 @@ var errNotGood = errors.New("the backup is not good")
 // errOutage has the exit code of errNotGood. On the day that a cluster is lost, it must not sound as if the backup were bad.
 var errOutage = errors.New("the backup has no damage, but ends where its cluster became unreachable")
 
+// notGoodError gives an error the exit code of errNotGood.
+type notGoodError struct{ error }
+
+// Is makes errors.Is match errNotGood.
+func (notGoodError) Is(target error) bool { return target == errNotGood }
+
 func verdictFlags() []cli.Flag {
 	return append(group("Judge a backup",
 		&cli.StringFlag{Name: "max-age", Usage: "fail if the backup is older than `DURATION`, such as 26h or 2d"},
 		&cli.StringFlag{Name: "against", Usage: "compare with the cluster at `kafka://HOST:PORT`, or @NAME"},
 		boolFlag("all", "with --against: compare all record batches, not a sample"),
+		boolFlag("accept-loss", "pass topics that the mirror has never had all of"),
 	), clientFlags()...)
 }
 
@@ -42,6 +49,7 @@ func asksForVerdict(c *cli.Context) bool { return c.IsSet("max-age") || c.IsSet(
 // verdictOptions parses the flags, and reads the files of the login.
 func verdictOptions(c *cli.Context) (opts verdict.Options, err error) {
 	opts = verdict.Options{All: c.Bool("all"), Timeout: c.Duration("timeout"), LookAgain: asksForVerdict(c)}
+	opts.AcceptLoss = c.Bool("accept-loss")
 	if opts.Topics, err = topicsOf(c); err != nil {
 		return opts, err
 	}

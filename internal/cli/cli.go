@@ -171,7 +171,7 @@ const (
 	exitFailed  = 1 // the command failed
 	exitUsage   = 2 // the command line is wrong
 	exitDamaged = 3 // the command succeeded, but found damaged data
-	exitNotGood = 4 // check has found a backup old, incomplete or different
+	exitNotGood = 4 // a backup is old, incomplete or different, or a single run of its mirror has missed records
 )
 
 // The exit codes of cat are those of grep.

@@ -28,7 +28,7 @@ changes nothing without --execute. Only a cluster shows members and states.
 SOURCE is kafka://HOST:PORT, a mount point, log directories or a bucket.`,
 		OnUsageError: usageError,
 		Action:       groupsAction,
-		Flags:        slices.Concat(groupsFlags(), resetFlags(), sourceFlags(), bucketFlags()),
+		Flags:        slices.Concat(groupsFlags(), resetFlags(), sourceFlags(), bucketFlags(), []cli.Flag{acceptLossFlag()}),
 	}
 }
 

@@ -46,6 +46,7 @@ func mirrorCommand() *cli.Command {
 
 BACKUP is a directory or ` + bucketForm + `. It gets the cluster's offsets, timestamps, transactions
 and groups. The command continues where it stopped, and without --once runs until it is interrupted.
+--once exits with 4 if the cluster has deleted records before they were copied.
 To upload a backup to a bucket, give its directory instead of the cluster.`,
 		Flags:        mirrorFlags(),
 		OnUsageError: usageError,
@@ -168,15 +169,18 @@ func mirrorCluster(c *cli.Context, dir string, opts mirror.Options, keep *layout
 	}), opts.Log)
 	storeOpts.ClusterID = client.ID()
 	storeOpts.Log = opts.Log
+	var missed []string // a full disk can make one run use several mirrors
 	follow := func(store *logstore.Mirror, closeStore func() error) error {
 		daemon.NotifyReady(opts.Log)
 		m := mirror.New(client, store, opts)
 		running.Store(m)
 		defer running.Store(nil)
-		if err := runMirror(ctx, out, m, opts, closeStore); err != nil || !c.Bool("json") {
-			return err
+		err := runMirror(ctx, out, m, opts, closeStore)
+		missed = append(missed, m.MissedTopics()...)
+		if err == nil && c.Bool("json") {
+			err = printJSON(c, newMirrorResult(m))
 		}
-		return printJSON(c, newMirrorResult(m))
+		return cmp.Or(err, missedError(missed))
 	}
 	if bucket != nil {
 		opts.Bucket = bucket
@@ -191,6 +195,17 @@ func mirrorCluster(c *cli.Context, dir string, opts mirror.Options, keep *layout
 		}
 		return follow(store, store.Close)
 	}))
+}
+
+// missedError returns the error of a single run that has caught up, but has missed records of some topics. It is nil without topics.
+func missedError(topics []string) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	slices.Sort(topics)
+	names := usertext.Summary(slices.Compact(topics))
+	return notGoodError{fmt.Errorf("the cluster has deleted records of %s before they were copied: "+
+		"mirror more often, raise the retention, or exclude the topic", names)}
 }
 
 // runMirror runs a mirror, shows its progress, and closes its store.

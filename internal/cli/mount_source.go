@@ -88,6 +88,7 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 	announceNotices(c, store)
 	announceNew(c.App.ErrWriter, store)
 	announceStopped(c, opened.(*local.Store).Can.Mirror)
+	warnOfIncomplete(c, opened.(*local.Store))
 	if c.String("log-file") != "" || c.Bool("syslog") { // otherwise the log has shown them
 		for _, warning := range store.AdoptionWarnings() {
 			warn(c, "%s", warning)
@@ -126,6 +127,16 @@ func announceStopped(c *cli.Context, read func() *status.Status) {
 	}
 }
 
+// warnOfIncomplete names the topics of a backup that can't be read. The mount doesn't list those whose copy hasn't begun.
+func warnOfIncomplete(c *cli.Context, store *local.Store) {
+	if store.Can.Incomplete == nil {
+		return
+	}
+	if topics := store.Can.Incomplete(); len(topics) > 0 {
+		warn(c, "%v", status.IncompleteError(topics...))
+	}
+}
+
 // openRemoteToMount opens a cluster or a bucket.
 func openRemoteToMount(c *cli.Context, from open.Address, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
 	if from.Bucket != "" {
@@ -149,6 +160,7 @@ func openBucketToMount(c *cli.Context, from open.Address, opts logstore.Options,
 	} else if store.IsMirror() {
 		announceStopped(c, (&status.Reader{Disk: d, Dir: d.Dir()}).Read) // the store's own reader would open all logs
 	}
+	warnOfIncomplete(c, store)
 	s := &mountSource{opened, store.Close, []any{slog.String("bucket", store.Name())}, func() {}}
 	err = s.serveClients(c, endpoint, opts.Log)
 	store.Can.Metrics = d.Metrics(store.Can.Metrics)

@@ -31,6 +31,16 @@ func onCorruptFlag() cli.Flag {
 	return &cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "`ACTION`: stop at a damaged batch, or skip it"}
 }
 
+func acceptLossFlag() cli.Flag {
+	return boolFlag("accept-loss", "read what an incomplete backup has")
+}
+
+// setLossOptions applies --accept-loss. With --as-of, a running mirror completes no topic for the reader.
+func setLossOptions(c *cli.Context, opts *logstore.Options) {
+	opts.AcceptLoss = c.Bool("accept-loss")
+	opts.ReadsOnce = opts.ReadsOnce || c.IsSet("as-of")
+}
+
 func skipsCorrupt(c *cli.Context) (bool, error) {
 	v := c.String("on-corrupt")
 	if v != "stop" && v != "skip" {

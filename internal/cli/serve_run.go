@@ -56,6 +56,7 @@ func newServing(c *cli.Context) (*serving, error) {
 	if s.store.SkipCorrupt, err = skipsCorrupt(c); err != nil {
 		return nil, err
 	}
+	setLossOptions(c, &s.store)
 	if s.store.Config, err = serverConfig(c); err != nil {
 		return nil, err
 	}

@@ -151,6 +151,7 @@ func keeperOf(c *cli.Context, s source.Source) (source.Keeper, error) {
 
 // openSource opens a source, with the flags of clientFlags. advise adds advice to an error.
 func openSource(c *cli.Context, from open.Address, opts source.Options, advise func(error) error) (source.Source, error) {
+	setLossOptions(c, &opts.Options)
 	if from.Cluster != "" {
 		if opts.Timeout = c.Duration("timeout"); opts.Timeout <= 0 {
 			return nil, usage("--timeout %v is not above 0", opts.Timeout)

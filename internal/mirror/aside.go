@@ -83,6 +83,13 @@ func (f *topicFollower) describeBackup(name string, seen topic, to *logstore.Mir
 	}
 	d := backup.Description{ClusterID: f.cluster.ID(), Settings: cluster.Settings{Features: last.Features}}
 	d.Topics = map[string]backup.TopicDescription{name: t}
+	var incomplete []string
+	if f.wasIncomplete(name, seen) {
+		incomplete = []string{name}
+	}
+	if err := to.SetIncomplete(incomplete); err != nil {
+		return err
+	}
 	if err := writeJSON(to, layout.MirrorStatusFile, f.backupStatus(name, seen.replicas)); err != nil {
 		return err
 	}

@@ -233,6 +233,9 @@ func (c *committer) snapshot(running, strict bool) (snapshot *spool.Snapshot, _ 
 		m.upToDate.advance(now)
 	}
 	s := c.observe()
+	if err := m.noteWhole(); err != nil {
+		return nil, nil, err
+	}
 	s.Running = running
 	s.Finished = !running && m.opts.Once && m.hasCaughtUp()
 	s.Bucket = c.spoolStatus(s.Updated)

@@ -270,6 +270,7 @@ func (f *fetcher) recordMissed(answers []cluster.Answer) {
 	}
 	for tp, offsets := range missed {
 		f.m.missed.Add(offsets.To - offsets.From)
+		f.m.missedTopics.Store(tp.Topic, nil)
 		f.m.opts.Log.Warn("the cluster has deleted records before they were copied", slog.String("partition", tp.String()),
 			slog.Int64("first-offset", offsets.From), slog.Int64("last-offset", offsets.To-1))
 	}

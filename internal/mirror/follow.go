@@ -160,6 +160,9 @@ func (r *replica) startOver(a *cluster.Answer, lostFrom int64, reason string) er
 	if err != nil {
 		return err
 	}
+	if err := r.m.incomplete.add(r.log.TopicPartition().Topic); err != nil {
+		return err
+	}
 	r.log.Env.Log.Warn("copying the partition again, the old copy "+fate, slog.String("cause", reason), dir, command)
 	r.caughtUp = false
 	r.m.upToDate.forget()

@@ -9,6 +9,7 @@
 //	describe.go   saves the configuration of the cluster (settings.go), applies delayed changes (delay.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
 //	report.go     writes the status, logs problems (problem_log.go), and notices when the mirror has caught up (up_to_date.go)
+//	              and which topics it has all of (incomplete.go)
 //	bucket_*.go   commit states, if the directory is in a bucket. The commits of groups then wait for their records (held*.go)
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell
@@ -97,6 +98,10 @@ type Mirror struct {
 	early    earlyDeletions
 	upToDate upToDate
 	unsaved  unsavedSettings
+	// incomplete has the topics that no run has had all of.
+	incomplete *incompleteTopics
+	// missedTopics has the topics of which this run has missed records.
+	missedTopics sync.Map
 	// clock stands still while a request waits for a quota.
 	clock timelimit.Clock
 	// seenConfigs has the settings that were read last, for the topics that are fetched by name.
@@ -132,6 +137,7 @@ func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
 	}
 	m.poller = newPoller(m)
+	m.incomplete = newIncompleteTopics(store)
 	last := m.lastStatus()
 	m.upToDate.resume(last)
 	if opts.Bucket != nil {

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
@@ -22,4 +23,14 @@ func initialPartitions(last *status.Status, meta cluster.Metadata) map[layout.To
 		}
 	}
 	return initial
+}
+
+// MissedTopics returns the topics of which this run has missed records, except those that are purged routinely.
+func (m *Mirror) MissedTopics() (topics []string) {
+	for key := range m.missedTopics.Range {
+		if name := key.(string); !backup.IsPurgedRoutinely(name) {
+			topics = append(topics, name)
+		}
+	}
+	return topics
 }

@@ -21,8 +21,11 @@ var errSilent = errors.New("the brokers send no records: look for errors in the 
 // groupsTask is the name of the poller in problems.
 const groupsTask = "ask for the offsets of groups"
 
-// statusTask is the name of writeStatus in problems.
-const statusTask = "write the status"
+// statusTask is the name of writeStatus in problems, and wholeTask that of noteWhole.
+const (
+	statusTask = "write the status"
+	wholeTask  = "sync new topics"
+)
 
 // survey is the state of all topics and replicas.
 type survey struct {
@@ -162,6 +165,9 @@ func (m *Mirror) report(ctx context.Context) error {
 		if err := m.reasonToEnd(s, m.clock.Now().Sub(progressed)); err != nil {
 			return err
 		}
+		if m.bucket == nil && m.hasCaughtUp() { // a new topic shouldn't look incomplete until the next status
+			m.failures.set(wholeTask, m.noteWhole())
+		}
 		if now.Sub(written) >= m.interval() {
 			written = now
 			log.update(s.problems, now)
@@ -295,13 +301,14 @@ func (m *Mirror) writeStatus(running bool) error {
 	if m.topics.Load() == nil {
 		return nil
 	}
+	noting := m.noteWhole() // first, so that a reader of the status finds those topics whole
 	s := m.Status()
 	s.Running = running
 	s.Finished = !running && m.opts.Once && m.hasCaughtUp()
 	if !running {
 		quota.End(s.Quotas)
 	}
-	return writeJSON(m.store, layout.MirrorStatusFile, s)
+	return errors.Join(noting, writeJSON(m.store, layout.MirrorStatusFile, s))
 }
 
 // writeJSON replaces a file at the root of a mirror.

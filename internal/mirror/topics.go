@@ -67,6 +67,8 @@ type topicFollower struct {
 	vouched map[string]bool
 	// initial has replica.initial for the partitions that have no replica yet. It is nil until the metadata was read.
 	initial map[layout.TopicPartition]bool
+	// emptied has the result of emptiedTopics, until these topics are recorded as incomplete.
+	emptied []string
 	// existed has the last time at which the metadata of this run had a topic of the store, by its name.
 	existed map[string]time.Time
 	// historyRead has the offsets up to which readHistories has ever got, by the number of the partition.
@@ -80,7 +82,7 @@ func newTopicFollower(m *Mirror) *topicFollower {
 	return &topicFollower{
 		Mirror: m, next: &topicSet{byName: map[string]topic{}}, fetchers: map[cluster.Broker]*fetcher{},
 		complete: m.lastComplete(), vouched: logsWithAllRecords(m.upToDate.lastRun()), existed: map[string]time.Time{},
-		historyRead: map[int]int64{},
+		historyRead: map[int]int64{}, emptied: emptiedTopics(m.store, m.upToDate.lastRun()),
 	}
 }
 
@@ -129,6 +131,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 	if groupsErr != nil {
 		delete(meta.Topics, layout.GroupsTopic)
 	}
+	f.listIncomplete(meta)
 	f.addNew(ctx, meta)
 	f.addFailed()
 	if ctx.Err() != nil {

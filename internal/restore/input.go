@@ -204,6 +204,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *input, err
 	}
 	b := &input{medium: opts.Medium, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic()}
 	b.moving = opts.moving
+	incomplete := b.medium.RequireComplete(opts.Backup, opts.selects) // before the logs are read
 	var warnings []string
 	b.store, warnings, err = b.medium.OpenBest(opts.Backup, nil)
 	if err != nil {
@@ -215,6 +216,12 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *input, err
 	b.inUse, _ = b.medium.InUse(b.store.LogDirs()) // in doubt, the logs are read as if they changed
 	if wait {
 		err = b.chooseMoment(ctx, opts)
+	}
+	if b.inUse { // the mirror may have caught up since, and freeze takes its new records
+		incomplete = b.medium.RequireComplete(opts.Backup, opts.selects)
+	}
+	if err == nil {
+		err = opts.refuseIncomplete(incomplete)
 	}
 	if err == nil {
 		err = b.findTopics(opts.Topics, opts.Rename)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/bucket/objects"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
@@ -260,6 +261,10 @@ func (s *Search) reportFailure(at *position, err error) {
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
 	case s.follows && errors.Is(err, logstore.ErrDeleted):
 		s.report(at, err)
+	case errors.Is(err, status.ErrIncomplete):
+		s.incomplete = true
+		s.report(at, err)
+		s.skipped[err.Error()] = true // each partition of the topic has this error
 	case damaged:
 		s.incomplete = true
 		s.report(at, fmt.Errorf("%w: the rest of this partition is not searched, unless you use --on-corrupt=skip", err))

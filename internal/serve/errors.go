@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/objects"
 	"klogfs/internal/kafka/coordinator"
@@ -83,6 +84,7 @@ var codes = []struct {
 	{logstore.ErrDeleted, kerr.UnknownTopicOrPartition},
 	{logstore.ErrClosed, kerr.NotLeaderForPartition},
 	{logstore.ErrUnknownTopic, kerr.UnknownTopicOrPartition},
+	{status.ErrIncomplete, kerr.TopicAuthorizationFailed}, // after other codes, consumers try again for ever
 
 	{txn.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
 	{txn.ErrProducerFenced, kerr.InvalidProducerEpoch},

@@ -152,6 +152,9 @@ func fetchFrom(t *source.StoredTopic, want *kmsg.FetchRequestTopicPartition, r s
 	if f.log, err = findLog(t, want.Partition); err != nil {
 		return f, err
 	}
+	if err := f.log.CheckComplete(); err != nil {
+		return f, err
+	}
 	f.tp, f.from = logstore.TopicPartition{Topic: t.Name, Partition: want.Partition}, r.Offset
 	f.Fetched, err = f.log.Fetch(r)
 	if err != nil && !errors.Is(err, logstore.ErrOffsetOutOfRange) {

@@ -45,6 +45,9 @@ func (c *conn) listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
 
 // listOffset fills in the answer for a partition. It leaves it as it is if no record is late enough.
 func (c *conn) listOffset(log source.StoredLog, want *kmsg.ListOffsetsRequestTopicPartition, committed bool, p *kmsg.ListOffsetsResponseTopicPartition) error {
+	if err := log.CheckComplete(); err != nil {
+		return err
+	}
 	state, err := stateOf(log, want.CurrentLeaderEpoch, true)
 	if err != nil {
 		return err

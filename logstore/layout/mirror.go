@@ -41,6 +41,8 @@ type Mirror struct {
 	GroupsTopicID string `json:"groupsTopicId,omitempty"`
 	// Missed has the offsets that the cluster deleted before they were copied, by topic ID and partition.
 	Missed map[string]map[int32][]OffsetRange `json:"missed,omitempty"`
+	// Incomplete has the topics that the mirror has never had all of, also those without a log yet. Releases up to 0.4.0 leave it nil.
+	Incomplete []string `json:"incomplete,omitzero"`
 }
 
 // defaultSetAside is how long a mirror keeps what it has set aside, unless it was told otherwise.

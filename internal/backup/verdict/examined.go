@@ -40,6 +40,10 @@ func openBackup(dirs []string, opts Options) (_ *examined, err error) {
 	if b.Identity, err = b.Identify(dirs); err != nil {
 		return nil, err
 	}
+	isJudged := opts.MaxAge > 0 || opts.Cluster != nil
+	if isJudged && !opts.AcceptLoss {
+		b.judgeComplete(dirs)
+	}
 	var topics func(string) bool
 	if opts.Logs != nil {
 		topics = backup.DescribesOthers
@@ -54,6 +58,13 @@ func openBackup(dirs []string, opts Options) (_ *examined, err error) {
 		return nil, err
 	}
 	return b, nil
+}
+
+// judgeComplete adds a problem if a mirror has never had all of a topic.
+func (b *examined) judgeComplete(dirs []string) {
+	if err := b.RequireComplete(dirs, b.needs); err != nil {
+		b.incomplete("", "whole topics", "%v", err)
+	}
 }
 
 func (b *examined) close() { _ = b.store.Close() } // it was only read

@@ -29,6 +29,8 @@ type Options struct {
 	// Cluster, unless it is nil, is compared with the backup. A request may fail for Timeout.
 	Cluster Cluster
 	Timeout time.Duration
+	// AcceptLoss passes the topics that a mirror has never had all of.
+	AcceptLoss bool
 	// All compares every batch, instead of a sample.
 	All bool
 	// LookAgain gives a process that writes to the backup the time to follow. Waiting, if set, is told when that begins.

@@ -34,6 +34,7 @@ func (s *Store) describe(st *tree.Status) {
 	}
 	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()
 	st.Stopped = s.IsStopped()
+	st.AcceptLoss = s.AcceptsLoss()
 	st.CleanupWaits = tree.CleanupWaitsOf(s.Store)
 	var read partition.Progress
 	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {

@@ -7,6 +7,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
 )
 
 func (s *Store) OpenGroup(_ context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (source.GroupReader, error) {
@@ -14,14 +15,25 @@ func (s *Store) OpenGroup(_ context.Context, group string, tp logstore.TopicPart
 	return source.NewGroupReader(r, func(commit func() error) error { return s.changeGroup(group, commit) }), err
 }
 
-func (s *Store) Groups(context.Context) ([]string, error) { return s.Store.Groups() }
+func (s *Store) Groups(context.Context) ([]string, error) {
+	if err := s.Can.CheckComplete(layout.GroupsTopic); err != nil {
+		return nil, err
+	}
+	return s.Store.Groups()
+}
 
 func (s *Store) Group(_ context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	if err := s.Can.CheckComplete(layout.GroupsTopic); err != nil {
+		return nil, err
+	}
 	s.justOpened.Store(false) // a watcher must not show logs that are older than these commits
 	return s.Store.Group(name)
 }
 
 func (s *Store) GroupPosition(_ context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
+	if err := s.Can.CheckComplete(layout.GroupsTopic); err != nil {
+		return groups.Position{}, err
+	}
 	return s.Store.GroupPosition(group, tp)
 }
 

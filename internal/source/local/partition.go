@@ -47,7 +47,7 @@ type localTopic struct {
 func (t localTopic) AwaitKeys(ctx context.Context) error {
 	if !t.Writable() {
 		h, err := t.store.holding(ctx, t.Name())
-		if err = cmp.Or(err, checkWhole(h)); err != nil {
+		if err = cmp.Or(err, checkWhole(h), t.store.Can.CheckComplete(t.Name())); err != nil {
 			return err
 		}
 	}

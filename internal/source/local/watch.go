@@ -53,6 +53,7 @@ func (w *watcher) Select(isWanted func(partition int32) bool) { w.isWanted = isW
 
 // Logs implements source.Watcher.
 func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
+	incomplete := w.incompleteTopics() // first, so that the logs have all records of the other topics
 	holdings, err := w.store.Holdings(ctx, w.selected()...)
 	if err != nil {
 		return nil, err
@@ -62,6 +63,9 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 		parts = append(parts, h.Present...)
 	}
 	refresh := !w.store.justOpened.Swap(false)
+	if w.store.IsMirror() && !location.IsBucket(w.store.LogDirs()[0]) {
+		refresh = true // the mirror may have completed a topic since the logs were opened
+	}
 	for _, p := range parts {
 		if err := p.AwaitReady(ctx); err != nil {
 			return nil, err
@@ -90,7 +94,7 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 	}
 	w.logs = logs
 	err = cmp.Or(g.Wait(), w.checkPresent())
-	return addMissing(w.addIgnored(all), holdings), err
+	return addIncomplete(addMissing(w.addIgnored(all), holdings), incomplete), err
 }
 
 // selected returns the names of the topics, sorted. Without a pattern it doesn't look at the others: a mount asks for the

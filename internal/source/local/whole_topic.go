@@ -17,6 +17,9 @@ import (
 // This file implements source.WholeTopics.
 
 func (s *Store) topicBounds(ctx context.Context, topic string, stable, isOpening bool) ([]source.Bounds, error) {
+	if err := s.Can.CheckComplete(topic); err != nil {
+		return nil, err
+	}
 	w := watcher{store: s, topics: source.Topics{topic}}
 	h, err := s.holding(ctx, topic)
 	if err != nil {

@@ -41,6 +41,7 @@ func (w *rawWatcher) Logs(ctx context.Context) ([]source.State, error) {
 func (m *Mount) openRaw(has func(topic string) bool) (*local.Store, error) {
 	dirs, opts := []string{m.path(tree.RawDir)}, m.opts.Options
 	opts.ReadOnly, opts.MustExist, opts.Background, opts.Topics = true, true, false, has
+	opts.AcceptLoss = opts.AcceptLoss || m.status.AcceptLoss
 	if !m.opts.Follow && canBypass(dirs[0], m.status.LogDirs) {
 		dirs = m.status.LogDirs
 	} else {

@@ -9,6 +9,7 @@
 //	verify.go    checking them before they are first sent, and converting old formats
 //	verified.go  the parts of segments whose checksums are known to be right
 //	aborted.go   aborted transactions
+//	mirrors.go   topics that a mirror has never had all of
 //	wait.go      waiting for records
 //	commits.go   consumer groups; overlay.go keeps new commits for directories that are only read
 //
@@ -26,6 +27,7 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
 	"klogfs/internal/base/timelimit"
@@ -63,6 +65,8 @@ type Set struct {
 	stored  *groups.Groups
 	overlay *overlay
 	metrics metric.Collector
+	// mirrors has the abilities of the stores that are mirrors, by log directory.
+	mirrors map[string]*source.Abilities
 	// own is nil unless the store is writable.
 	own *own
 	// borrowed is set if somebody else has opened the store, and closes it.
@@ -100,6 +104,7 @@ func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err er
 		}
 	}()
 	opts.Isolation = logstore.ReadUncommitted // each client has its own
+	opts.HasWriter = func(dir string) bool { return status.HasWriter(s.disk, dir) }
 	opts.IndexMemory = max(32<<20/int64(len(stores)), 4<<20)
 	for _, dirs := range stores {
 		if len(stores) > 1 {
@@ -176,6 +181,7 @@ func (s *Set) start(stateDir string) (err error) {
 		}
 		return nil
 	}
+	s.findMirrors()
 	s.Catalog(true)
 	s.inBucket = location.IsBucket(s.info.LogDirs[0])
 	if s.inBucket {
