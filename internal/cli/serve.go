@@ -43,6 +43,7 @@ func serveFlags() []cli.Flag {
 	backup := []cli.Flag{
 		&cli.StringFlag{Name: "state-dir", Usage: "keep the groups' commits and status.json in `DIR`"},
 		onCorruptFlag(),
+		acceptLossFlag(),
 	}
 	return slices.Concat(
 		general,
