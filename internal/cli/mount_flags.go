@@ -43,6 +43,7 @@ func mountRecordFlags() []cli.Flag {
 	return []cli.Flag{
 		isolationFlag(),
 		onCorruptFlag(),
+		acceptLossFlag(),
 		&cli.StringFlag{
 			Name:        "grace",
 			DefaultText: "no limit",

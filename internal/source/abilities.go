@@ -26,6 +26,8 @@ type Abilities struct {
 	Metrics metric.Collector
 	// Mirror tells how far a mirror is behind its cluster.
 	Mirror func() *status.Status
+	// Incomplete returns the sorted topics of a mirror that must not be read now, because it has never had all of them.
+	Incomplete func() []string
 	// SetAside returns the content of tree.SetAsideFile.
 	SetAside func() ([]byte, error)
 	// TopicDefaults returns the values that apply to a topic without its own. log.retention.ms is empty if it is unknown.

@@ -103,6 +103,8 @@ type StoredTopic struct {
 type StoredLog interface {
 	// State returns the log's offsets. They are at most a hundredth of a second old, or current if fresh is set.
 	State(fresh bool) (LogState, error)
+	// CheckComplete returns status.ErrIncomplete if clients must not read the log, because a mirror has never had all of its topic.
+	CheckComplete() error
 	// Fetch returns whole batches, from the one that has an offset. It never returns a damaged batch. If the offset is
 	// in one, the error is a *batch.CorruptionError. The state is also valid with ErrOffsetOutOfRange.
 	Fetch(r FetchRange) (Fetched, error)

@@ -81,6 +81,7 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 	}
 	if store.IsMirror() {
 		s.Can.Mirror = mirrorStatus(store, d)
+		s.Can.Incomplete = refusedTopics(store, d)
 	}
 	return s
 }

@@ -25,6 +25,8 @@ type Status struct {
 	// Isolation and OnCorrupt are the mount's flags with these names.
 	Isolation string `json:"isolation"`
 	OnCorrupt string `json:"onCorrupt"`
+	// AcceptLoss is set by --accept-loss.
+	AcceptLoss bool `json:"acceptLoss,omitzero"`
 	// Partitioner is empty unless the user has chosen one.
 	Partitioner string `json:"partitioner,omitempty"`
 	// Inotify reports whether new records make inotify events. If they don't, InotifyError is the reason.
