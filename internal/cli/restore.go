@@ -194,6 +194,7 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 		ClusterID:  c.String("cluster-id"),
 		Verify:     c.Bool("verify"),
 		SkipDamage: c.String("on-corrupt") == "skip",
+		AcceptLoss: c.Bool("accept-loss"),
 		DryRun:     c.Bool("dry-run"),
 	}
 	newOnly := slices.IndexFunc([]string{"controller", "cluster-id", "scram-passwords"}, c.IsSet) >= 0

@@ -79,6 +79,8 @@ type Options struct {
 	Verify bool
 	// SkipDamage makes Run restore what is intact. Otherwise, it returns ErrDamaged.
 	SkipDamage bool
+	// AcceptLoss makes it a warning if the result would lack records, such as a part of a transaction.
+	AcceptLoss bool
 	// EarlierState is the time of the state that a bucket shows because its newest one is damaged, or zero.
 	EarlierState time.Time
 	// DryRun makes Run check the backup and the targets, and write nothing. It doesn't check that the targets have room.

@@ -48,6 +48,9 @@ func (s *Set) Groups() ([]string, error) {
 }
 
 func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	if err := s.checkGroupsComplete(); err != nil {
+		return nil, err
+	}
 	get := s.stores[0].GroupCoordinator().AsCommitted
 	if s.stored != nil {
 		get = s.stored.AsCommitted
