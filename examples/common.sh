@@ -38,7 +38,7 @@ mkdir "$mnt"
 # With job control the daemon gets its own process group. So Ctrl-C reaches only
 # the script, which then stops the daemon.
 set -m
-"$klogfs" mount --log-level warn ${listen:+--listen "$listen"} "$work/data" "$mnt" 2>"$work/log" &
+"$klogfs" mount --create --log-level warn ${listen:+--listen "$listen"} "$work/data" "$mnt" 2>"$work/log" &
 daemon=$!
 set +m
 until mountpoint -q "$mnt"; do

@@ -12,16 +12,6 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// A store knows a copy of raw/ by its marker file, which says so. In copies by earlier releases it doesn't, but they lack the
-// lock file, which every store has. Two empty files keep that knowledge. They need no block of a full disk, and brokers and
-// checks ignore their suffix.
-const (
-	// restoredFile is in a copy from before it gets its lock file until its marker file has the waiting topics.
-	restoredFile = ".restored" + layout.SuffixTemp
-	// wasCopyFile then takes its place. If the marker file lacks WasCopy, another copy has overwritten it.
-	wasCopyFile = ".was-copy" + layout.SuffixTemp
-)
-
 // markAsCopy returns a marker file as raw/ shows it. It keeps the appended changes, so that rsync sees the file grow.
 func markAsCopy(marker []byte) []byte {
 	const field = "\n  \"copy\": true,"
@@ -49,7 +39,7 @@ func (s *Store) noteRestored(d *logdir.Dir) error {
 	if err != nil || hasLock {
 		return err
 	}
-	if err := layout.WriteFile(s.opts.Disk, filepath.Join(d.Path, restoredFile), nil, true); err != nil {
+	if err := layout.WriteFile(s.opts.Disk, filepath.Join(d.Path, logdir.RestoredFile), nil, true); err != nil {
 		return fmt.Errorf("record that it is a copy: %w", err)
 	}
 	return s.opts.Disk.SyncDir(d.Path)
@@ -60,11 +50,11 @@ func (s *Store) recognizeCopy(d *logdir.Dir, marker *layout.StoreMetadata) error
 	if !d.Own || d.Mirror {
 		return nil
 	}
-	restored, err := s.hasFile(d, restoredFile)
+	restored, err := s.hasFile(d, logdir.RestoredFile)
 	if err != nil {
 		return err
 	}
-	wasCopy, err := s.hasFile(d, wasCopyFile)
+	wasCopy, err := s.hasFile(d, logdir.WasCopyFile)
 	if err != nil {
 		return err
 	}
@@ -81,7 +71,7 @@ func (s *Store) finishCopies() error {
 		return nil
 	}
 	for _, d := range s.copies {
-		err := s.opts.Disk.Rename(filepath.Join(d.Path, restoredFile), filepath.Join(d.Path, wasCopyFile))
+		err := s.opts.Disk.Rename(filepath.Join(d.Path, logdir.RestoredFile), filepath.Join(d.Path, logdir.WasCopyFile))
 		if err == nil {
 			err = s.opts.Disk.SyncDir(d.Path)
 		}

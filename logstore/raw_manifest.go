@@ -133,7 +133,7 @@ func (s *Store) isNewCopy(d *logdir.Dir) bool {
 		return slices.Contains(s.copies, d)
 	}
 	_, lockErr := s.opts.Disk.Stat(filepath.Join(d.Path, logdir.LockFile))
-	_, restoredErr := s.opts.Disk.Stat(filepath.Join(d.Path, restoredFile))
+	_, restoredErr := s.opts.Disk.Stat(filepath.Join(d.Path, logdir.RestoredFile))
 	if errors.Is(lockErr, fs.ErrNotExist) || restoredErr == nil {
 		return true
 	}

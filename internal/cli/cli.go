@@ -44,9 +44,10 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 			commandGroup("Stand in for it", serveCommand(), healthCommand()),
 			commandGroup("Administer", topicCommand(), groupsCommand(), deleteRecordsCommand(), logDirsCommand()),
 			commandGroup("Maintain log directories", dumpLogCommand(), recoverCommand(), cleanCommand(), compactCommand(), warmCommand()),
-			commandGroup("Set up", completionCommand(), completeCommand(), serviceConfCommand(), manCommand(), versionCommand(), helpCommand()),
+			commandGroup("Set up", completionCommand(), completeCommand(), serviceConfCommand(), serviceStoreCommand(),
+				manCommand(), versionCommand(), helpCommand()),
 		),
-		Description: `  klogfs mount --daemon /srv/klogfs /mnt/log && mkdir /mnt/log/topics/orders
+		Description: `  klogfs mount --create --daemon /srv/klogfs /mnt/log && mkdir /mnt/log/topics/orders
   echo tea >> /mnt/log/orders-0/write
   grep tea /mnt/log/orders-0/time/-1h..
 

@@ -37,10 +37,10 @@ func mountCommand() *cli.Command {
 		ArgsUsage: "LOGDIR[,LOGDIR...]|kafka://HOST:PORT|" + bucketForm + " MOUNTPOINT",
 		Description: `  klogfs mount --daemon kafka://broker:9092 /mnt/kafka
   klogfs mount --read-only /var/lib/kafka/data /mnt/kafka
-  klogfs mount --listen 127.0.0.1:9092 /srv/klogfs /mnt/kafka
+  klogfs mount --create --listen 127.0.0.1:9092 /srv/klogfs /mnt/kafka
 
-A missing or empty LOGDIR becomes a store: a log that klogfs writes itself. A broker's directory is
-only read. The file README in the mount has commands to try.`,
+--create makes a store: a log that klogfs writes itself. A broker's directory is only read. The file
+README in the mount has commands to try.`,
 		Flags:        mountFlags(),
 		OnUsageError: usageError,
 		Action:       mountAction,
@@ -191,7 +191,10 @@ func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
 	if opts.ReadOnly && opts.Adopt {
 		return opts, usage("--adopt changes the log directory: don't use it with --read-only")
 	}
-	opts.MustExist = opts.ReadOnly || opts.Adopt
+	if c.Bool("create") && (opts.ReadOnly || opts.Adopt) {
+		return opts, usage("--create makes a new store: don't use it with --read-only or --adopt")
+	}
+	opts.MustExist = !c.Bool("create")
 	return opts, nil
 }
 

@@ -24,6 +24,7 @@ func mountFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "o", Usage: "`OPTIONS`: take flags in the form of fstab, such as ro,cache_size=2GB"},
 	}
 	store := append(configFlags(),
+		boolFlag("create", "create a store if LOGDIR is missing or empty"),
 		boolFlag("adopt", "turn a stopped broker's directory into a store, permanently"),
 		boolFlag("wait-for-lock", "wait up to 30 seconds for a store that is in use"),
 	)

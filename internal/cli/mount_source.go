@@ -36,14 +36,15 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 	}
 	if location.IsBucket(name) {
 		return open.Address{Bucket: name}, cmp.Or(
-			refuseFlags(c, "is for log directories, not for a bucket", "adopt", "warm", "warm-recent", "warm-rate"),
+			refuseFlags(c, "is for log directories, not for a bucket", "create", "adopt", "warm", "warm-recent", "warm-rate"),
 			refuseFlags(c, "is for a cluster, not for a bucket", append(loginFlagNames(), "write-behind")...))
 	}
 	if err := refuseBucketFlags(c); err != nil {
 		return open.Address{}, err
 	}
 	if open.IsCluster(name) {
-		return open.Address{Cluster: name}, refuseFlags(c, "is for log directories, not for a cluster", "adopt", "config", "property", "warm", "warm-recent", "warm-rate", "listen")
+		return open.Address{Cluster: name}, refuseFlags(c, "is for log directories, not for a cluster",
+			"create", "adopt", "config", "property", "warm", "warm-recent", "warm-rate", "listen")
 	}
 	from := open.Address{LogDirs: open.SplitDirs(name)}
 	if len(from.LogDirs) == 0 {
@@ -80,6 +81,9 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 	for start := time.Now(); errors.Is(err, logstore.ErrLocked) && c.Bool("wait-for-lock") && time.Since(start) < timeout; {
 		time.Sleep(interval)
 		opened, err = openSource(c, from, source.Options{Options: opts}, hint)
+	}
+	if err != nil && !opts.ReadOnly && !opts.Adopt {
+		return nil, hintCreate(err, from.LogDirs, "--create makes a new store there")
 	}
 	if err != nil {
 		return nil, err
@@ -198,7 +202,7 @@ func checkParents(dirs []string) error {
 			if strings.Contains(dir, "://") {
 				return usage("%s is neither a directory nor s3://BUCKET/PREFIX: for a service like S3, use that form and set AWS_ENDPOINT_URL", dir)
 			}
-			return fmt.Errorf("can't create log directory %s: %s does not exist: correct the path, or create it with mkdir -p", dir, parent)
+			return fmt.Errorf("log directory %s is missing, and so is %s: correct the path, or mount its disk; for a new store, run mkdir -p, and give --create", dir, parent)
 		}
 	}
 	return nil

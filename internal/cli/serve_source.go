@@ -55,12 +55,17 @@ type temporaryStore struct {
 func (s temporaryStore) Close() error { return errors.Join(s.Stored.Close(), s.dir.Remove()) }
 
 func openStoredDirs(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
-	if err := createStore(c, dirs, opts.Log); err != nil {
-		return nil, err
+	if c.Bool("create") && c.Bool("read-only") {
+		return nil, usage("--create writes a store: don't use it with --read-only")
+	}
+	if c.Bool("create") {
+		if err := createStore(c, dirs, opts.Log); err != nil {
+			return nil, err
+		}
 	}
 	stored, err := open.Stored(dirs, c.String("state-dir"), opts)
 	if err != nil {
-		return nil, hintCreate(err, dirs)
+		return nil, hintCreate(err, dirs, "--create makes a new store there, and --temporary needs no LOGDIR")
 	}
 	if writer := stored.Writer(); writer != nil {
 		store, _ := writer.Opened()
@@ -83,13 +88,9 @@ func openStoredBucket(c *cli.Context, dirs []string, opts *logstore.Options) (so
 	return open.Stored([]string{d.Dir()}, c.String("state-dir"), *opts)
 }
 
-// createStore creates the directories that --create asks for. A service does without that flag, so that a disk that isn't
-// mounted doesn't become an empty store.
+// createStore creates those of the log directories that are missing or empty.
 func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
-	if c.Bool("create") && c.Bool("read-only") {
-		return usage("--create writes a store: don't use it with --read-only")
-	}
-	if !c.Bool("create") || !slices.ContainsFunc(dirs, isUnused) {
+	if !slices.ContainsFunc(dirs, logdir.IsUnused) {
 		return nil
 	}
 	if err := checkParents(dirs); err != nil {
@@ -101,20 +102,6 @@ func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
 	}
 	announceNew(c.App.ErrWriter, store)
 	return store.Close()
-}
-
-// isUnused reports whether a directory is missing or empty.
-func isUnused(dir string) bool {
-	names, err := os.ReadDir(dir)
-	names = slices.DeleteFunc(names, func(name os.DirEntry) bool { return name.Name() == "lost+found" })
-	return errors.Is(err, os.ErrNotExist) || err == nil && len(names) == 0
-}
-
-func hintCreate(err error, dirs []string) error {
-	if (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, isUnused) {
-		return fmt.Errorf("%w; --create makes a new store there, and --temporary needs no LOGDIR", err)
-	}
-	return err
 }
 
 // checkStateDir returns an error if the state directory is in a log directory, where a broker would take it for a partition.

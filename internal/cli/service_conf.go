@@ -45,3 +45,17 @@ func serviceConfAction(c *cli.Context) error {
 	}
 	return nil
 }
+
+// serviceStoreCommand is the command with which klogfs@NAME creates its default store. It takes that path, and the unit's SOURCE.
+func serviceStoreCommand() *cli.Command {
+	return &cli.Command{Name: "__service-store", Hidden: true, OnUsageError: usageError, Action: serviceStoreAction}
+}
+
+// serviceStoreAction leaves a path alone that the user has chosen or made, because its disk may be missing.
+func serviceStoreAction(c *cli.Context) error {
+	dir, chosen := c.Args().Get(0), c.Args().Get(1)
+	if _, err := os.Lstat(dir); chosen != dir || !errors.Is(err, os.ErrNotExist) {
+		return nil // the mount reports what is wrong
+	}
+	return createStore(c, []string{dir}, nil)
+}

@@ -101,7 +101,7 @@ func testARM64(t *testing.T, dist string) {
 	fixture.Soak(t)
 	testStatic(t, dist, "arm64", elf.EM_AARCH64)
 	fixture.Require(t, "/dev/fuse", "root", "qemu-aarch64-static")
-	host(t, t.TempDir(), `qemu-aarch64-static "$0"/klogfs-*-linux-arm64 mount data mnt & trap 'kill $!; wait $!' EXIT
+	host(t, t.TempDir(), `qemu-aarch64-static "$0"/klogfs-*-linux-arm64 mount --create data mnt & trap 'kill $!; wait $!' EXIT
 		until [ -e mnt/README ]; do kill -0 $!; sleep 0.05; done
 		mkdir mnt/t-0; seq 1000 > mnt/t-0/write; seq 1000 | cmp - mnt/t-0/values`, dist)
 }

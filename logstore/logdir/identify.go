@@ -3,8 +3,10 @@ package logdir
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"klogfs/internal/base/location"
 	"klogfs/logstore/disk"
@@ -16,6 +18,16 @@ var ErrNotLogDir = errors.New("not a log directory")
 
 // LockFile is the file that a process locks while it writes to the log directory.
 const LockFile = ".lock"
+
+// A store knows a copy of raw/ by its marker file, which says so. In copies by earlier releases it doesn't, but they lack the
+// lock file, which every store has. Two empty files keep that knowledge. They need no block of a full disk, and brokers and
+// checks ignore their suffix.
+const (
+	// RestoredFile is in a copy from before it gets its lock file until its marker file has the waiting topics.
+	RestoredFile = ".restored" + layout.SuffixTemp
+	// WasCopyFile then takes its place. If the marker file lacks WasCopy, another copy has overwritten it.
+	WasCopyFile = ".was-copy" + layout.SuffixTemp
+)
 
 // Kind tells to whom a log directory belongs.
 type Kind int
@@ -48,7 +60,7 @@ func Identify(d disk.FS, path string) (Kind, error) {
 		case kind == Foreign: // one log is enough, and listing thousands takes long
 		case info.Name == layout.MetaPropertiesFile || HoldsLog(d, path, info):
 			kind = Foreign
-		case !slices.Contains(inEmpty, info.Name):
+		case !mayBeInEmpty(info.Name):
 			unknown = info.Name
 		}
 	}
@@ -65,10 +77,21 @@ func Identify(d disk.FS, path string) (Kind, error) {
 	return kind, nil
 }
 
-// inEmpty are the files that an empty log directory may contain. A crash while klogfs creates a
-// store leaves some of them.
+// inEmpty are the files that an empty log directory may contain, apart from those of the reserve. A crash while klogfs
+// creates a store leaves some of them, and rm -rf DIR/* leaves the hidden ones.
 var inEmpty = []string{
-	LockFile, "lost+found", layout.MarkerFile + layout.SuffixTemp, layout.MetaPropertiesFile + layout.SuffixTemp, layout.MirrorFile + layout.SuffixTemp,
+	"lost+found", LockFile, RestoredFile, WasCopyFile, layout.CleanShutdownFile, layout.CleanShutdownFile + layout.SuffixTemp,
+	layout.MarkerFile + layout.SuffixTemp, layout.MetaPropertiesFile + layout.SuffixTemp, layout.MirrorFile + layout.SuffixTemp,
+}
+
+func mayBeInEmpty(name string) bool {
+	return slices.Contains(inEmpty, name) || strings.HasPrefix(name, reservePrefix) && strings.HasSuffix(name, layout.SuffixTemp)
+}
+
+// IsUnused reports whether a directory of the machine is missing or empty.
+func IsUnused(dir string) bool {
+	kind, err := Identify(disk.OS{}, dir)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && kind == Empty
 }
 
 // HoldsLog reports whether an entry of a log directory is a partition with a segment.

@@ -20,7 +20,8 @@ import (
 // may take it, or it may count as one of the blocks that only root can use.
 
 const (
-	reserveFiles = 8
+	reserveFiles  = 8
+	reservePrefix = ".reserve-"
 	// keptForDeletion is how many files are left for writes that a deletion can't do without.
 	keptForDeletion = reserveFiles / 2
 )
@@ -55,7 +56,7 @@ func (d *Dir) CountPartition(tp layout.TopicPartition, n int64) {
 
 // reservePath returns the path of a file of the reserve. Brokers, copies and checks ignore temporary files.
 func (d *Dir) reservePath(i int) string {
-	return filepath.Join(d.Path, fmt.Sprintf(".reserve-%d%s", i, layout.SuffixTemp))
+	return filepath.Join(d.Path, fmt.Sprintf("%s%d%s", reservePrefix, i, layout.SuffixTemp))
 }
 
 // FillReserve completes the reserve. It returns an error if the disk is too full for that, and then nothing else

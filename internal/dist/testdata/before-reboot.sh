@@ -5,6 +5,10 @@ cat >> /etc/fstab <<END
 /srv/idle /mnt/idle fuse.klogfs x-systemd.automount,x-systemd.idle-timeout=2 0 0
 kafka://localhost:1 /mnt/down fuse.klogfs _netdev,nofail,timeout=1s 0 0
 END
+for name in fstab idle; do
+	mkdir /srv/$name
+	klogfs topic create --log-dirs /srv/$name first
+done
 systemctl daemon-reload
 systemctl start mnt-fstab.mount mnt-idle.automount
 systemctl enable --now klogfs@service

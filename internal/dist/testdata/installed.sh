@@ -10,7 +10,7 @@ done
 
 mkdir /run/mnt
 for type in fuse.klogfs klogfs; do
-	mount -t $type /run/store /run/mnt
+	mount -o create -t $type /run/store /run/mnt
 	mkdir -p /run/mnt/t-0
 	echo $type >> /run/mnt/t-0/write
 	has /run/mnt/t-0/values $type

@@ -49,11 +49,11 @@ await logged 'topic created.*by-daemon' -t klogfs
 klogfs umount /mnt/events
 
 refused 1 'bogus: unknown mount option' mount -o bogus /mnt/events
-refused 32 'does not exist' mount -t fuse.klogfs /missing/store /mnt/bound
+refused 32 'is missing, and so is' mount -o create -t fuse.klogfs /missing/store /mnt/bound
 
 # A user can mount what fstab allows.
 install -d -o app /srv/app /mnt/app
-echo '/srv/app /mnt/app fuse.klogfs user,noauto,log.cleanup.policy="compact,delete" 0 0' >> /etc/fstab
+echo '/srv/app /mnt/app fuse.klogfs user,noauto,create,log.cleanup.policy="compact,delete" 0 0' >> /etc/fstab
 su app -c 'set -e; mount /mnt/app; mkdir /mnt/app/topics/t; grep compact,delete /mnt/app/topics/t/status.json; umount /mnt/app'
 gone /mnt/app
 [ -e /srv/app/.kafka_cleanshutdown ]

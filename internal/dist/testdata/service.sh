@@ -39,6 +39,17 @@ systemctl stop klogfs@broker
 gone /mnt/broker
 [ "$(stat -c %X /srv/broker/orders-0/*0.log)" = "$(date -d 2001-01-01 +%s)" ]
 
+# The unit creates no store in a path that the user has chosen, or in an empty directory that stands for a missing disk.
+mkdir /srv/disk /var/lib/klogfs/disk
+for conf in SOURCE=/srv/disk SOURCE=/srv/disk/store ''; do
+	echo "$conf" > /etc/klogfs/disk.conf
+	refused 1 'Job for klogfs@disk.service failed' systemctl start klogfs@disk
+	systemctl stop klogfs@disk
+done
+await logged 'makes a new store there' -u klogfs@disk
+rmdir /srv/disk /var/lib/klogfs/disk
+rm /etc/klogfs/disk.conf
+
 # A wrong option fails the start.
 echo OPTIONS=--bogus > /etc/klogfs/broker.conf
 refused 1 'Job for klogfs@broker.service failed' systemctl start klogfs@broker

@@ -135,7 +135,7 @@ wait_mounted() {
 }
 
 start_klogfs() {
-	"$klogfs" mount --allow-delete -c log.segment.bytes=67108864 "$data" "$mnt" 2>"$work/klogfs.log" &
+	"$klogfs" mount --create --allow-delete -c log.segment.bytes=67108864 "$data" "$mnt" 2>"$work/klogfs.log" &
 	daemon=$!
 	wait_mounted "$mnt" "$daemon" "$work/klogfs.log"
 }

@@ -147,7 +147,7 @@ look_offset_again() { look k_offset2 -max "$lines" "$mnt/none-0/offset/%d"; }
 
 # Lists many topics, beside a bare go-fuse directory of the same size.
 look_topics() {
-	"$klogfs" mount "$work/many" "$mnt" 2>"$work/many.log" &
+	"$klogfs" mount --create "$work/many" "$mnt" 2>"$work/many.log" &
 	daemon=$!
 	wait_mounted "$mnt" "$daemon" "$work/many.log"
 	seq "$topics" | (cd "$mnt/topics" && xargs mkdir)

@@ -110,7 +110,7 @@ measure_where() {
 fill_many() {
 	local store=$work/many.$1
 	head -n $((lines * $1 / 10000)) "$input" >"$store.lines"
-	"$klogfs" mount "$store" "$floor" 2>"$store.log" &
+	"$klogfs" mount --create "$store" "$floor" 2>"$store.log" &
 	floor_pid=$!
 	wait_mounted "$floor" "$floor_pid" "$store.log"
 	"$klogfs" topic create --mount "$floor" --topic many --partitions "$1" >/dev/null

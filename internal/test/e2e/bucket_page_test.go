@@ -15,7 +15,7 @@ import (
 )
 
 // pageCluster makes the mount "cluster" the cluster of the pages. Its group billing has read the first of two orders.
-const pageCluster = `klogfs mount --daemon --log-file cluster.log --allow-delete --listen broker:9092 -c offsets.topic.num.partitions=1 data cluster
+const pageCluster = `klogfs mount --create --daemon --log-file cluster.log --allow-delete --listen broker:9092 -c offsets.topic.num.partitions=1 data cluster
 mkdir cluster/topics/orders
 printf '%s\n' '{"id":1,"item":"tea"}' '{"id":2,"item":"milk"}' >> cluster/orders-0/write
 echo 1 > cluster/groups/billing/orders-0/offset`

@@ -27,7 +27,7 @@ func newBucketSite(t *testing.T, server *s3test.Server) *bucketSite {
 	address := kafkatest.ReserveAddr(t)
 	s := &bucketSite{t: t, dir: t.TempDir(), cluster: "kafka://" + address}
 	t.Cleanup(func() { detachAll(t, s.dir) })
-	s.must(server.Env(), `klogfs mount --daemon --log-file cluster.log --allow-delete --listen `+address+` -c offsets.topic.num.partitions=1 data cluster
+	s.must(server.Env(), `klogfs mount --create --daemon --log-file cluster.log --allow-delete --listen `+address+` -c offsets.topic.num.partitions=1 data cluster
 		mkdir cluster/topics/orders
 		seq 1000 >> cluster/orders-0/write
 		echo 400 > cluster/groups/billing/orders-0/offset`)

@@ -26,7 +26,7 @@ func TestCatInTerminal(t *testing.T) {
 	fixture.Long(t)
 	require(t, "/dev/fuse", "tmux", "bash")
 	t.Parallel()
-	point := mount(t, "-c", "log.retention.ms=-1", t.TempDir())
+	point := mount(t, "--create", "-c", "log.retention.ms=-1", t.TempDir())
 	mustRun(t, point, "mkdir t-0")
 	fixture.WriteFile(t, filepath.Join(point, "t-0/write.jsonl"), []byte(`{"timestamp":1750000000000,"value":"an Error\r\u001b[2J\u009b é"}`+"\n"))
 	const prefix, value = "2025-06-15T15:06:40.000 t-0 0 ", `an Error\x0D\x1B[2J\xC2\x9B é`
@@ -58,7 +58,7 @@ func TestCatProgress(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	point, messages := filepath.Join(dir, "mnt"), filepath.Join(dir, "messages")
-	daemon := startCommand(t, exec.Command("klogfs", "mount", "-c", "message.max.bytes=30000000", filepath.Join(dir, "data"), point), point)
+	daemon := startCommand(t, exec.Command("klogfs", "mount", "--create", "-c", "message.max.bytes=30000000", filepath.Join(dir, "data"), point), point)
 	mustRun(t, point, `mkdir t-0 t-1 u-0; echo found > u-0/write; seq 1000 > t-0/write; seq 3000000 | tr -d '\n' > t-1/write.blob`)
 
 	resume := stopProcess(t, daemon.Process.Pid)

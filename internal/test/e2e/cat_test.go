@@ -27,7 +27,7 @@ func writeStamped(t *testing.T, segmentBytes string, partitions [][]stamped) str
 	codecs := []string{"none", "gzip", "snappy", "lz4", "zstd"}
 	store, point := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "mnt")
 	for first, codec := range codecs {
-		flags := []string{"mount", "--compression", codec, "-c", "log.segment.bytes=" + segmentBytes, "-c", "message.max.bytes=20000000", "-c", "log.retention.ms=-1"}
+		flags := []string{"mount", "--create", "--compression", codec, "-c", "log.segment.bytes=" + segmentBytes, "-c", "message.max.bytes=20000000", "-c", "log.retention.ms=-1"}
 		daemon := startCommand(t, exec.Command("klogfs", append(flags, store, point)...), point)
 		mustRun(t, point, fmt.Sprintf("klogfs topic create --mount . --if-not-exists --topic t --partitions %d", len(partitions)))
 		for i := first; i < len(partitions); i += len(codecs) {

@@ -101,7 +101,7 @@ func TestCompletionInShells(t *testing.T) {
 func completionHome(t *testing.T) string {
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
-	daemon := startCommand(t, exec.Command("klogfs", "mount", "-c", "offsets.topic.num.partitions=1", store, point), point)
+	daemon := startCommand(t, exec.Command("klogfs", "mount", "--create", "-c", "offsets.topic.num.partitions=1", store, point), point)
 	mustRun(t, dir, `set -e; mkdir -p mnt/orders-{0,1} mnt/audit-0 'my dir/sub' .scripts/completions; touch 'my dir/file'
 		klogfs completion bash > .scripts/completions/klogfs; klogfs completion zsh > .scripts/_klogfs; klogfs completion fish > .scripts/klogfs.fish
 		ln -s `+fixture.Unpack(t, "logs")+` broker`)

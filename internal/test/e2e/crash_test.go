@@ -40,7 +40,7 @@ func clock() func() int64 {
 // workMountArgs returns the arguments of a mount that often creates, cleans and deletes segments.
 func workMountArgs(store, point string) []string {
 	return []string{
-		"mount", "--allow-delete", "-c", "num.partitions=2", "-c", "offsets.topic.num.partitions=1", "-c", "log.segment.bytes=30000",
+		"mount", "--create", "--allow-delete", "-c", "num.partitions=2", "-c", "offsets.topic.num.partitions=1", "-c", "log.segment.bytes=30000",
 		"-c", "log.segment.delete.delay.ms=20", "-c", "log.cleaner.backoff.ms=100", "-c", "log.cleaner.min.cleanable.ratio=0.1", store, point,
 	}
 }

@@ -19,7 +19,7 @@ func TestDuckDBInPython(t *testing.T) {
 		readers[reader] = kafkatest.Python(t, "testdata/duckdb/read.py", reader, filepath.Join(work, "mnt/groups", reader, "t-0/values"))
 	}
 	t.Cleanup(func() { detachAll(t, work) })
-	mustRun(t, work, `klogfs mount --daemon --log-file log data mnt && mkdir mnt/t-0 && seq -f '{"id":%g}' 100 > mnt/t-0/write`)
+	mustRun(t, work, `klogfs mount --create --daemon --log-file log data mnt && mkdir mnt/t-0 && seq -f '{"id":%g}' 100 > mnt/t-0/write`)
 	for reader, cmd := range readers {
 		if out, err := cmd.CombinedOutput(); err != nil || string(out) != "100\n" {
 			t.Errorf("%s has read %q rows, want 100: %v", reader, out, err)

@@ -54,7 +54,7 @@ func (d *smallDisk) run(line string) string {
 func (d *smallDisk) mount() {
 	d.t.Helper()
 	point := filepath.Join(d.dir, "mnt")
-	args := []string{"mount", "--allow-delete", "-c", "num.partitions=20", "-c", "offsets.topic.num.partitions=1", filepath.Join(d.dir, "disk/store"), point}
+	args := []string{"mount", "--create", "--allow-delete", "-c", "num.partitions=20", "-c", "offsets.topic.num.partitions=1", filepath.Join(d.dir, "disk/store"), point}
 	daemon := exec.Command("klogfs", append(args, d.flags...)...)
 	d.t.Cleanup(func() {
 		_ = daemon.Process.Kill()

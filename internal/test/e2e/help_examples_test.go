@@ -27,7 +27,7 @@ echo client.id=examples > client.properties
 printf 'test:\n\tklogfs topic list kafka://$$KAFKA_BOOTSTRAP_SERVERS\n' > Makefile
 echo '{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":1}]}' > offsets.json
 mkdir mnt backup srv
-klogfs mount --daemon -c offsets.topic.num.partitions=1 data mnt
+klogfs mount --create --daemon -c offsets.topic.num.partitions=1 data mnt
 klogfs topic create mnt --topic orders --partitions 3
 klogfs topic create mnt --topic logs
 klogfs topic create mnt --topic state --config cleanup.policy=compact

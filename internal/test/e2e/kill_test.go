@@ -98,7 +98,7 @@ func TestKillAtStart(t *testing.T) {
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
 	for range 15 {
-		daemon := exec.Command("klogfs", "mount", store, point)
+		daemon := exec.Command("klogfs", "mount", "--create", store, point)
 		if err := daemon.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -123,7 +123,7 @@ func TestKillDuringDeletions(t *testing.T) {
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
 	for range crashes(t, 15, 100) {
-		daemon := startCommand(t, exec.Command("klogfs", "mount", "--allow-delete", "-c", "num.partitions=3", store, point), point)
+		daemon := startCommand(t, exec.Command("klogfs", "mount", "--create", "--allow-delete", "-c", "num.partitions=3", store, point), point)
 		var workers []*exec.Cmd
 		for _, topic := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
 			worker := exec.Command("bash", "-c", `while mkdir "$0"; rmdir "$0"; do :; done`, filepath.Join(point, "topics", topic))
@@ -176,13 +176,13 @@ func TestTerm(t *testing.T) {
 
 func startMount(t testing.TB, store, point string) *exec.Cmd {
 	t.Helper()
-	return startCommand(t, exec.Command("klogfs", "mount", "-c", "log.segment.bytes=200000", store, point), point)
+	return startCommand(t, exec.Command("klogfs", "mount", "--create", "-c", "log.segment.bytes=200000", store, point), point)
 }
 
 // startLimited is like startMount, but the daemon can only have 256 file descriptors.
 func startLimited(t testing.TB, store, point string, flags ...string) *exec.Cmd {
 	t.Helper()
-	const line = `ulimit -n 256; exec klogfs mount -c log.segment.bytes=200000 "$@"`
+	const line = `ulimit -n 256; exec klogfs mount --create -c log.segment.bytes=200000 "$@"`
 	return startCommand(t, exec.Command("bash", slices.Concat([]string{"-c", line, "bash"}, flags, []string{store, point})...), point)
 }
 

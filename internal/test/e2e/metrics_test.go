@@ -34,7 +34,7 @@ func metricNames(text []byte) map[string]bool {
 // scrape returns the metrics of a mount after all kinds of requests, and those of a mirror.
 func scrape(t *testing.T) []byte {
 	t.Helper()
-	point := mount(t, "-c", "offsets.topic.num.partitions=1", t.TempDir())
+	point := mount(t, "--create", "-c", "offsets.topic.num.partitions=1", t.TempDir())
 	mustRun(t, point, "mkdir a-0 && echo x > a-0/write && cat groups/g/a-0/values && ! cat nosuch")
 	text, err := os.ReadFile(filepath.Join(point, "metrics"))
 	if err != nil {

@@ -40,7 +40,7 @@ type namesSite struct {
 func newNamesSite(t *testing.T, flags ...string) namesSite {
 	t.Helper()
 	addr := kafkatest.ReserveAddr(t)
-	store := mount(t, append(flags, "--allow-delete", "--listen", addr, "-c", "offsets.topic.num.partitions=1", filepath.Join(t.TempDir(), "data"))...)
+	store := mount(t, append(flags, "--create", "--allow-delete", "--listen", addr, "-c", "offsets.topic.num.partitions=1", filepath.Join(t.TempDir(), "data"))...)
 	client, err := kgo.NewClient(kgo.SeedBrokers(addr))
 	if err != nil {
 		t.Fatal(err)
@@ -136,7 +136,7 @@ func checkRemovals(t *testing.T, s namesSite) {
 func TestRemovedWhileLookedUp(t *testing.T) {
 	fixture.Long(t)
 	require(t, "/dev/fuse")
-	point := mount(t, "--allow-delete", filepath.Join(t.TempDir(), "data"))
+	point := mount(t, "--create", "--allow-delete", filepath.Join(t.TempDir(), "data"))
 	done := make(chan struct{})
 	var others sync.WaitGroup
 	defer others.Wait()
@@ -175,7 +175,7 @@ func TestMemoryOfWalk(t *testing.T) {
 	fixture.Soak(t) // TestNodesAreBounded tests the same limit with few files
 	require(t, "/dev/fuse", "bash", "find")
 	point := filepath.Join(t.TempDir(), "mnt")
-	daemon := startCommand(t, exec.Command("klogfs", "mount", "--list-limit", "0", filepath.Join(t.TempDir(), "data"), point), point)
+	daemon := startCommand(t, exec.Command("klogfs", "mount", "--create", "--list-limit", "0", filepath.Join(t.TempDir(), "data"), point), point)
 	defer unmount(t, daemon, point)
 	mustRun(t, point, "mkdir t-0 && for i in {1..3000}; do printf '%s\n' {1..100} > t-0/write; done && find . -size +1")
 	if peak := usageOf(t, daemon.Process.Pid).bytes; peak > 200e6 {

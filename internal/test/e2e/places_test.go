@@ -78,7 +78,7 @@ func TestNotRoot(t *testing.T) {
 	require(t, "/dev/fuse", "root", "bash", "jq", "fusermount3", "unshare", "setpriv")
 	dir := dirOfNobody(t)
 	const script = `set -e
-./klogfs mount --daemon --log-file log -c log.segment.bytes=200000 store mnt
+./klogfs mount --create --daemon --log-file log -c log.segment.bytes=200000 store mnt
 trap './klogfs umount --force mnt 2> /dev/null || true' EXIT
 (cd mnt; bash -c "$1" bash ../store); ./klogfs umount mnt; ./klogfs check store`
 	cmd := exec.Command("unshare", "-m", "bash", "-c", asNobody, "bash", script, readSegments)

@@ -80,7 +80,7 @@ func TestOtherCoreutils(t *testing.T) {
 
 // eventsOfUser checks that a user's writable mount makes events, and that a read-only one says that it doesn't.
 const eventsOfUser = `set -e
-./klogfs mount --daemon --log-file log store in
+./klogfs mount --create --daemon --log-file log store in
 ./klogfs mount --daemon --log-file log --read-only store mnt
 trap 'kill $(jobs -p); wait; ./klogfs umount mnt; ./klogfs umount in' EXIT
 mkdir in/t-0

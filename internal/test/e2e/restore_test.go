@@ -16,7 +16,7 @@ func TestRestoreWithoutRoom(t *testing.T) {
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
-	mustRun(t, dir, `klogfs mount --daemon --log-file log data mnt && mkdir mnt/topics/t && seq 200000 > mnt/t-0/write && klogfs umount mnt`)
+	mustRun(t, dir, `klogfs mount --create --daemon --log-file log data mnt && mkdir mnt/topics/t && seq 200000 > mnt/t-0/write && klogfs umount mnt`)
 	t.Cleanup(func() { _, _ = run(t, dir, "umount -l disk") })
 	// The first disk has room for one replica, but not for two. That the second lacks inodes shows only later.
 	for options, want := range map[string]string{"size=4M": "has 4.0 MiB free, but needs", "size=1G,nr_inodes=9": "restore t-0: "} {
@@ -42,7 +42,7 @@ func TestRestoreWithReflinks(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() { _, _ = run(t, dir, "umount -l disk") })
-	mustRun(t, dir, `klogfs mount --daemon --log-file log -c log.segment.bytes=100000000 disk/data mnt && mkdir mnt/topics/t &&
+	mustRun(t, dir, `klogfs mount --create --daemon --log-file log -c log.segment.bytes=100000000 disk/data mnt && mkdir mnt/topics/t &&
 		head -c 1100M /dev/zero | tr '\0' x | fold -w 10000 > mnt/t-0/write && klogfs umount mnt`)
 	before, free := fixture.States(t, filepath.Join(dir, "disk/data")), disk.OS{}.Free(dir+"/disk")
 	out = mustRun(t, dir, "klogfs restore disk/data disk/a disk/b disk/c")

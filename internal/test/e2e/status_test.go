@@ -13,7 +13,7 @@ import (
 // time indexes, only a later status has all timestamps, also those of "future".
 func TestStatus(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
-	point := mount(t, "-c", "log.segment.bytes=4096", t.TempDir())
+	point := mount(t, "--create", "-c", "log.segment.bytes=4096", t.TempDir())
 	mustRun(t, point, "mkdir topics/a && seq 1000 > a-0/write && seq 1000 > a-0/write")
 	page := string(readProject(t, "docs/monitoring.md"))
 	status := map[string]map[string]any{}

@@ -18,7 +18,7 @@ func BenchmarkTopics(b *testing.B) {
 		b.Run(fmt.Sprintf("topics=%d", topics), func(b *testing.B) {
 			dir := b.TempDir()
 			store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
-			daemon := startCommand(b, exec.Command("klogfs", "mount", "--allow-delete", "-c", "log.cleanup.policy=compact", "-c", "log.segment.bytes=1000", store, point), point)
+			daemon := startCommand(b, exec.Command("klogfs", "mount", "--create", "--allow-delete", "-c", "log.cleanup.policy=compact", "-c", "log.segment.bytes=1000", store, point), point)
 			defer unmount(b, daemon, point)
 			benchTopics(b, point, topics)
 		})

@@ -55,7 +55,7 @@ func TestOtherUsers(t *testing.T) {
 		{"--allow-other --umask 004", stranger, "cp -p /etc/passwd topics/w/keys/k && cat topics/w/keys/k", "Permission denied"},
 		{"--allow-other --umask 0", stranger, "echo 1 > groups/i/u-0/offset && rm -r groups/i && echo 1 > u-0/log-start-offset && echo clean > control", ""},
 	} {
-		daemon := startCommand(t, exec.Command("bash", "-c", "exec klogfs mount --uid 4001 --gid 4100 "+c.flags+` "$@"`, "bash", store, point), point)
+		daemon := startCommand(t, exec.Command("bash", "-c", "exec klogfs mount --create --uid 4001 --gid 4100 "+c.flags+` "$@"`, "bash", store, point), point)
 		mustRun(t, point, "[ -e u-0 ] || mkdir topics/u")
 		cmd := exec.Command("bash", "-c", "cd "+point+" && "+c.line)
 		cmd.Dir = "/"
@@ -92,13 +92,13 @@ wrong 'permission denied: run as root, or let this user read it' check $1/closed
 wrong 'permission denied: run as root, or mount with --read-only' mount $1/open mnt
 wrong 'only the user who mounted .* can access it' topic list --mount $1/mnt
 wrong 'was mounted by the user with ID 0: only that user and root can unmount it' umount $1/mnt
-wrong "is already a klogfs mount of $1/closed" mount new $1/mnt
+wrong "is already a klogfs mount of $1/closed" mount --create new $1/mnt
 [ ! -e new ] || echo "a store was created"
 # Like fusermount3, klogfs ignores spaces and comments in this line.
 echo ' user_allow_other # klogfs' > /etc/fuse.conf
-./klogfs mount --daemon --allow-other --log-file log store mnt 2> started || echo "--allow-other: $(cat started)"
+./klogfs mount --create --daemon --allow-other --log-file log store mnt 2> started || echo "--allow-other: $(cat started)"
 ./klogfs umount mnt
-./klogfs mount --daemon --log-file log store mnt 2> started
+./klogfs mount --create --daemon --log-file log store mnt 2> started
 exec 3< mnt/README
 KLOGFS_MIN_TIME_LIMIT=0 wrong 'files in it are open' umount mnt
 exec 3<&-
@@ -118,7 +118,7 @@ func TestUserErrors(t *testing.T) {
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir
 		t.Fatal(err)
 	}
-	mustRun(t, roots, `mkdir mnt && klogfs mount --daemon closed mnt && klogfs umount mnt && cp -r closed open && chmod -R a+rX open && klogfs mount --daemon closed mnt`)
+	mustRun(t, roots, `mkdir mnt && klogfs mount --create --daemon closed mnt && klogfs umount mnt && cp -r closed open && chmod -R a+rX open && klogfs mount --daemon closed mnt`)
 	t.Cleanup(func() { mustRun(t, roots, "klogfs umount mnt") })
 	mustRun(t, dir, "cp $(command -v klogfs) klogfs && chmod 755 klogfs && echo '#user_allow_other' > fuse.conf && chown 65534 . fuse.conf")
 	cmd := exec.Command("unshare", "-m", "bash", "-c", "mount --bind fuse.conf /etc/fuse.conf; "+asNobody, "bash", userErrors, roots)
@@ -137,7 +137,7 @@ func TestRemovalsOfAnotherUser(t *testing.T) {
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir
 		t.Fatal(err)
 	}
-	mustRun(t, dir, "klogfs mount --daemon --log-file log --allow-other --gid nogroup --umask 007 data mnt")
+	mustRun(t, dir, "klogfs mount --create --daemon --log-file log --allow-other --gid nogroup --umask 007 data mnt")
 	t.Cleanup(func() { mustRun(t, dir, "klogfs umount mnt") })
 	mustRun(t, dir, `set -ex
 member() { setpriv --reuid nobody --regid nogroup --clear-groups "$@"; }

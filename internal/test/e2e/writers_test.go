@@ -41,10 +41,8 @@ func writerParams(t *testing.T, kind string) testscript.Params {
 	params.Setup = func(env *testscript.Env) error {
 		env.Setenv("KIND", kind)
 		env.Setenv("SOURCE", "data")
-		env.Setenv("BEHIND", "--") // it only ends the flags
-		if kind == "behind" {
-			env.Setenv("BEHIND", "--write-behind")
-		}
+		// For a cluster, -- only ends the flags.
+		env.Setenv("BEHIND", map[string]string{"store": "--create", "cluster": "--", "behind": "--write-behind"}[kind])
 		if kind != "store" {
 			if err := serveCluster(env); err != nil {
 				return err

@@ -72,7 +72,7 @@ func testMirrorWrongDirectory(t *testing.T, c *testCluster) {
 		return bytes.ReplaceAll(b, []byte(c.ID()), []byte(otherID))
 	})
 	store, broker, files := t.TempDir(), t.TempDir(), t.TempDir()
-	newMount(t, store).umount()
+	newMount(t, store, "--create").umount()
 	// The directory of a running broker would change by itself.
 	for _, name := range []string{"meta.properties", topic + "-0/00000000000000000000.log"} {
 		fixture.MkdirAll(t, filepath.Dir(filepath.Join(broker, name)))

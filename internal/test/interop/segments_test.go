@@ -104,7 +104,7 @@ func TestBrokerReadsSegments(t *testing.T) {
 // writeTopics writes all topics through a mount of a new store.
 func writeTopics(t *testing.T, store string) map[string]*writtenTopic {
 	t.Helper()
-	m := newMount(t, store, "-c", "log.segment.bytes=1048576")
+	m := newMount(t, store, "--create", "-c", "log.segment.bytes=1048576")
 	random := rand.New(rand.NewPCG(4, 40))
 	topics := map[string]*writtenTopic{}
 	for _, topic := range klogfsTopics {

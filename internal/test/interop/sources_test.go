@@ -105,7 +105,7 @@ func startSources(t *testing.T) *sourceSet {
 	uncommitted := func(from string, flags ...string) *mount {
 		return newMount(t, from, append(flags, "--isolation", readUncommitted)...)
 	}
-	own := newMount(t, store, "--allow-delete", "-c", "offsets.topic.num.partitions=1", "-c", "log.cleaner.backoff.ms=100")
+	own := newMount(t, store, "--create", "--allow-delete", "-c", "offsets.topic.num.partitions=1", "-c", "log.cleaner.backoff.ms=100")
 	return &sourceSet{b.Addr(), b.LogDir(), []*source{
 		{name: "store", from: store, mount: own, other: uncommitted(store, "--read-only")},
 		{name: "cluster", from: url, mount: newMount(t, url, "--allow-delete"), other: uncommitted(url, "--compression", "lz4")},

@@ -11,7 +11,7 @@ import (
 
 // TestAppendWithoutFlag checks the ways in which programs append without O_APPEND.
 func TestAppendWithoutFlag(t *testing.T) {
-	m := current.mount(t, t.TempDir(), "data")
+	m := current.create(t, t.TempDir(), "data")
 	check(t, mkdir(m.path("t-0")))
 	open := func(name string) *os.File {
 		f, err := os.OpenFile(m.path(name), os.O_RDWR, 0)

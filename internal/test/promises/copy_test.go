@@ -13,7 +13,7 @@ func writeCopies(t *testing.T, old program) {
 	record := jsonLine(t, object{"timestamp": longAgo.UnixMilli(), "value": "old"})
 	for ending, signal := range endings {
 		dir := t.TempDir()
-		m := old.mount(t, dir, flags+"data")
+		m := old.create(t, dir, flags+"data")
 		m.createTopic("audit", 1)
 		m.createTopic("idle", 1, "retention.ms=1000")
 		m.createTopic("used", 1, "retention.ms=1000")

@@ -82,6 +82,15 @@ type mount struct {
 	point string
 }
 
+// create is like mount, for a new store. Older releases have no flag for that.
+func (p program) create(t *testing.T, dir, arguments string) *mount {
+	t.Helper()
+	if strings.Contains(p.run(t, dir, "klogfs mount --help"), " --create ") {
+		arguments = "--create " + arguments
+	}
+	return p.mount(t, dir, arguments)
+}
+
 // mount runs klogfs mount in dir with some flags and a source, and waits until all logs are open.
 func (p program) mount(t *testing.T, dir, arguments string) *mount {
 	t.Helper()

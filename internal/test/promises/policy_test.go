@@ -12,7 +12,7 @@ func writePolicy(t *testing.T, old program) {
 	t.Helper()
 	for ending, signal := range endings {
 		dir := t.TempDir()
-		m := old.mount(t, dir, "-c log.cleanup.policy=compact -c log.index.size.max.bytes=4096 data")
+		m := old.create(t, dir, "-c log.cleanup.policy=compact -c log.index.size.max.bytes=4096 data")
 		m.createTopic("table", 1, "segment.bytes=100")
 		for _, r := range [][2]string{{"anna", "Bern"}, {"anna", "Berlin"}, {"ben", "Bonn"}} {
 			m.write("table-0/write.jsonl", jsonLine(t, object{"timestamp": longAgo.UnixMilli(), "key": r[0], "value": r[1]}))

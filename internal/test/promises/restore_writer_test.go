@@ -20,7 +20,7 @@ func writeRestores(t *testing.T, old program) {
 	const flags = "-c log.index.size.max.bytes=4096 -c offsets.topic.num.partitions=2 "
 	for ending, signal := range endings {
 		dir := realPath(t, t.TempDir())
-		m := old.mount(t, dir, flags+"--allow-delete -c log.retention.ms=-1 --isolation "+committed+" backup")
+		m := old.create(t, dir, flags+"--allow-delete -c log.retention.ms=-1 --isolation "+committed+" backup")
 		m.createTopic("orders", 2)
 		m.createTopic("state", 1, "cleanup.policy=compact")
 		fillBackup(t, m, 0)

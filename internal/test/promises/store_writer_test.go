@@ -19,7 +19,7 @@ func writeStores(t *testing.T, old program) {
 	const flags = "--allow-delete -c log.segment.bytes=2000 -c log.index.interval.bytes=300 -c log.index.size.max.bytes=4096 -c offsets.topic.num.partitions=2 "
 	for ending, signal := range endings {
 		dir := t.TempDir()
-		m := old.mount(t, dir, flags+"--isolation "+uncommitted+" "+storeSource)
+		m := old.create(t, dir, flags+"--isolation "+uncommitted+" "+storeSource)
 		fillRecords(t, m)
 		fillCompacted(t, m)
 		fillTransactions(t, m)

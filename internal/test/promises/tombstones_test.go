@@ -9,7 +9,7 @@ import (
 // TestTombstoneAmongOtherKeys: a tombstone erases a key that was written through the same file, wherever other keys are.
 func TestTombstoneAmongOtherKeys(t *testing.T) {
 	t.Parallel()
-	m := current.mount(t, t.TempDir(), "-c num.partitions=2 -c log.cleanup.policy=compact data")
+	m := current.create(t, t.TempDir(), "-c num.partitions=2 -c log.cleanup.policy=compact data")
 	defer m.stop()
 	write := func(topic, prefix string, keys int) {
 		var lines strings.Builder

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) {
 
 func TestLogDirs(t *testing.T) { run(t, t.TempDir()+","+t.TempDir()) }
 
-func TestMountOfLogDirs(t *testing.T) { runMounted(t, t.TempDir()) }
+func TestMountOfLogDirs(t *testing.T) { runMounted(t, "--create", t.TempDir()) }
 
 func TestCluster(t *testing.T) { run(t, startBroker(t)) }
 
@@ -39,11 +40,11 @@ func startBroker(t *testing.T) (address string) {
 	return "kafka://" + b.Addr()
 }
 
-func runMounted(t *testing.T, from string) {
+func runMounted(t *testing.T, arguments ...string) {
 	fixture.Require(t, "/dev/fuse")
 	point := t.TempDir()
 	var log fixture.Buffer
-	cmd := exec.Command("/proc/self/exe", "mount", "--allow-delete", from, point)
+	cmd := exec.Command("/proc/self/exe", slices.Concat([]string{"mount", "--allow-delete"}, arguments, []string{point})...)
 	cmd.Env, cmd.Stderr, cmd.SysProcAttr = append(os.Environ(), asProgram+"=1"), &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

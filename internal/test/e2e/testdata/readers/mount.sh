@@ -3,10 +3,10 @@
 set -eu
 settings=(--allow-delete -c log.segment.bytes=1048576)
 case $KIND in
-store) klogfs mount --daemon --log-file log "${settings[@]}" "$@" data mnt ;;
+store) klogfs mount --create --daemon --log-file log "${settings[@]}" "$@" data mnt ;;
 cluster) klogfs mount --daemon --log-file log --allow-delete "$@" "$SOURCE" mnt ;;
 disk)
-	klogfs mount --daemon --log-file log "${settings[@]}" data in
+	klogfs mount --create --daemon --log-file log "${settings[@]}" data in
 	klogfs mount --daemon --log-file log --read-only "$@" data mnt
 	;;
 esac
