@@ -37,7 +37,7 @@ func checkCommand() *cli.Command {
 
 Reads every record batch, index and checkpoint, and prints a line for each problem. Lines that begin
 with "note" are harmless. LOGDIR may belong to a store, a mirror or a broker, and may be in use.
-The command changes nothing. It exits with 3 for damage, and with 4 for an incomplete backup.`,
+The command changes nothing.`,
 		OnUsageError: usageError,
 		Action:       checkAction,
 		Flags: slices.Concat(

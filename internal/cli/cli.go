@@ -181,7 +181,8 @@ const (
 	exitTrouble      = 2
 )
 
-// exitStatus has the meanings of a command's exit codes, by code. The help and the man pages are written from it.
+// exitStatus has the meanings of a command's exit codes, by code, or "" for an unused code. The help and the man pages are written
+// from it.
 type exitStatus []string
 
 var usualStatus = exitStatus{0: "success", exitFailed: "the command failed", exitUsage: "the command line is wrong"}
@@ -190,8 +191,9 @@ var usualStatus = exitStatus{0: "success", exitFailed: "the command failed", exi
 var exitStatuses = map[string]exitStatus{
 	"":         append(withDamage("damaged data was found"), "a backup is old, incomplete or differs"),
 	"cat":      {0: "a record was found", exitNothingFound: "no record was found", exitTrouble: "an error occurred"},
-	"check":    append(withDamage("there is damage"), "with --max-age or --against: the backup is old, incomplete or differs"),
+	"check":    append(withDamage("there is damage"), "the backup is incomplete, older than --max-age, or differs from --against"),
 	"dump-log": withDamage("there is damage"),
+	"mirror":   append(slices.Clip(usualStatus), "", "--once has caught up, but the cluster had deleted records before they were copied"),
 	"recover":  withDamage("records that were already synced to disk are damaged or lost"),
 	"restore":  withDamage("the backup is damaged"),
 }

@@ -191,7 +191,9 @@ func flagTerm(flag cli.Flag) string {
 func exitSummary(command string) string {
 	var codes []string
 	for code, meaning := range exitStatuses[command] {
-		codes = append(codes, strconv.Itoa(code)+helptext.Joiner+meaning)
+		if meaning != "" {
+			codes = append(codes, strconv.Itoa(code)+helptext.Joiner+meaning)
+		}
 	}
 	if len(codes) == 0 {
 		return ""

@@ -134,7 +134,9 @@ func writeExitStatus(p *manpage.Page, command string) {
 		status = usualStatus
 	}
 	for code, meaning := range status {
-		p.Item(strconv.Itoa(code), sentence(meaning))
+		if meaning != "" {
+			p.Item(strconv.Itoa(code), sentence(meaning))
+		}
 	}
 }
 

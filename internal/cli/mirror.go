@@ -46,7 +46,6 @@ func mirrorCommand() *cli.Command {
 
 BACKUP is a directory or ` + bucketForm + `. It gets the cluster's offsets, timestamps, transactions
 and groups. The command continues where it stopped, and without --once runs until it is interrupted.
---once exits with 4 if the cluster has deleted records before they were copied.
 To upload a backup to a bucket, give its directory instead of the cluster.`,
 		Flags:        mirrorFlags(),
 		OnUsageError: usageError,

@@ -54,7 +54,7 @@ func incompleteByStatus(d disk.FS, dir string) (topics []string) {
 	for name, p := range s.Partitions {
 		tp, err := layout.ParseTopicPartition(name)
 		isBehind := p.Records > 0 || p.HighWatermark < 0
-		if err == nil && isBehind && !hasEverCaughtUp(d, filepath.Join(dir, name), s.Updated.Add(-p.Duration())) {
+		if err == nil && isBehind && !hasEverCaughtUp(d, filepath.Join(dir, name), s.Updated, p.Duration()) {
 			topics = append(topics, tp.Topic)
 		}
 	}
@@ -62,12 +62,16 @@ func incompleteByStatus(d disk.FS, dir string) (topics []string) {
 	return slices.Compact(topics)
 }
 
-// hasEverCaughtUp reports whether the lag of a partition begins later than its log. Until a log has caught up for the first
-// time, its lag counts from its creation.
-func hasEverCaughtUp(d disk.FS, logDir string, lagSince time.Time) bool {
-	const rounding = time.Second
-	created, err := d.Stat(filepath.Join(logDir, layout.PartitionMetadataFile))
-	return err == nil && lagSince.After(created.ModTime.Add(rounding))
+// hasEverCaughtUp reports whether the lag of a partition counts from another time than the creation of its log. Only catching up
+// changes that time.
+func hasEverCaughtUp(d disk.FS, logDir string, updated time.Time, lag time.Duration) bool {
+	const tolerance = 500 * time.Millisecond
+	file, err := d.Stat(filepath.Join(logDir, layout.PartitionMetadataFile))
+	if err != nil || file.ModTime.After(updated) { // a copy may have lost the time
+		return false
+	}
+	age := updated.Sub(file.ModTime)
+	return (age - lag).Abs() > tolerance
 }
 
 func readJSON(d disk.FS, path string, v any) error {
