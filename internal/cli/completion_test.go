@@ -75,7 +75,7 @@ func TestCompleteFromDefinitions(t *testing.T) {
 		"topic --mo^ list":                       "--mount",
 		"help topic l^":                          "list",
 		"frob ^":                                 "",
-		"check --quiet -^":                       "--against --all --as-of --command-config --connect-to --help --json --key-file --max-age --proxy --quick --timeout --topic --trust-state-times",
+		"check --quiet -^":                       "--accept-loss --against --all --as-of --command-config --connect-to --help --json --key-file --max-age --proxy --quick --timeout --topic --trust-state-times",
 		"check -- -^":                            "",
 		"compact --mount m ^":                    "--config --help --json --log-dirs --property --topic",
 		"groups --group a --gr^":                 "--group",

@@ -160,7 +160,7 @@ func (m *bucketMirror) checkState() {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	runKlogfs(t, "check", m.dir)
+	runKlogfs(t, "check", "--accept-loss", m.dir)
 	s, err := logstore.Open([]string{d.Dir()}, logstore.Options{Disk: d, ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)

@@ -27,6 +27,9 @@ func testMirrorMissedOffsets(t *testing.T, c *testCluster) {
 			return slices.Equal(s.Partitions[partition].Missed, []missedOffsets{{100, start}})
 		})
 	}
+	for _, m := range []*mirrorDir{plain, archive} {
+		m.stderr.CheckCounts(t, map[string]int{missedRecords: 1})
+	}
 	last := c.kcat(topic, 0)
 	checkEqual(t, "values in the mirror", newMount(t, plain.dir).read(partition, "values"), last)
 	if got := newMount(t, archive.dir).read(partition, "values"); !bytes.HasPrefix(got, first) || !bytes.HasSuffix(got, last) {

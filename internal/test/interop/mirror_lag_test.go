@@ -41,6 +41,7 @@ func testMirrorLag(t *testing.T, c *testCluster) {
 		t.Errorf("create a topic in the mount of a mirror: got %v, want EROFS", err)
 	}
 	m.stop()
+	runProgram(t, 4, m.binary, "check", m.dir)
 	m.stderr.CheckCounts(t, map[string]int{"caught up": 0})
 	m.waitForStatus(func(s mirrorState) bool { return !s.Running })
 

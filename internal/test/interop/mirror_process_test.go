@@ -98,34 +98,49 @@ func (m *mirrorDir) checkRunning() {
 	}
 }
 
-// wait waits until the command has exited, and checks its exit code.
-func (m *mirrorDir) wait(code int) {
+// awaitExit waits until the command has exited.
+func (m *mirrorDir) awaitExit() {
 	m.t.Helper()
 	select {
 	case <-m.exited:
 	case <-time.After(hangTimeout):
 		m.t.Fatal("klogfs mirror is still running")
 	}
+}
+
+// wait waits until the command has exited, and checks its exit code.
+func (m *mirrorDir) wait(code int) {
+	m.t.Helper()
+	m.awaitExit()
 	if m.cmd.ProcessState.ExitCode() != code {
 		m.t.Fatalf("klogfs mirror: %v, want exit code %d", m.cmd.ProcessState, code)
 	}
 }
 
-// once runs the command with --once, and then klogfs check.
+// missedRecords begins the error of a single run that the cluster's retention has overtaken.
+const missedRecords = "klogfs: the cluster has deleted records of"
+
+// once runs the command with --once, and then klogfs check. The run may have missed records.
 func (m *mirrorDir) once() {
 	m.t.Helper()
+	before := m.stderr.Count(missedRecords)
 	m.start("--once")
-	m.wait(0)
+	m.awaitExit()
+	if m.stderr.Count(missedRecords) > before {
+		m.wait(4)
+	} else {
+		m.wait(0)
+	}
 	runKlogfs(m.t, "check", m.dir)
 }
 
-// stop stops the command with SIGTERM, and then runs klogfs check.
+// stop stops the command with SIGTERM, and then looks for damage.
 func (m *mirrorDir) stop() {
 	m.t.Helper()
 	m.checkRunning()
 	m.cmd.Process.Signal(syscall.SIGTERM)
 	m.wait(0)
-	runKlogfs(m.t, "check", m.dir)
+	runKlogfs(m.t, "check", "--accept-loss", m.dir)
 }
 
 // kill kills the command. It returns an error if the command had already exited.
@@ -138,9 +153,9 @@ func (m *mirrorDir) kill() error {
 	return nil
 }
 
-// check runs klogfs check.
+// check looks for damage. Topics may be incomplete.
 func (m *mirrorDir) check(when string) error {
-	if out, err := exec.Command(m.binary, "check", m.dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command(m.binary, "check", "--accept-loss", m.dir).CombinedOutput(); err != nil {
 		return fmt.Errorf("klogfs check %s: %w\n%s", when, err, out)
 	}
 	return nil
