@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,7 +14,6 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
-	"klogfs/logstore/logdir"
 )
 
 // hint adds advice to an error returned by opening a store.
@@ -29,15 +27,6 @@ func hint(err error) error {
 		return hintPermission(err, "mount with --read-only")
 	case errors.Is(err, syscall.ENOTDIR):
 		return fmt.Errorf("%w: give the directory that contains the topic-partitions", err)
-	}
-	return err
-}
-
-// hintCreate adds advice to an error of opening log directories, if the cause is that one of them is missing or empty.
-func hintCreate(err error, dirs []string, advice string) error {
-	isMissing := errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)
-	if isMissing && slices.ContainsFunc(dirs, logdir.IsUnused) {
-		return fmt.Errorf("%w; if it is on another disk, mount that first; %s", err, advice)
 	}
 	return err
 }

@@ -191,9 +191,6 @@ func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
 	if opts.ReadOnly && opts.Adopt {
 		return opts, usage("--adopt changes the log directory: don't use it with --read-only")
 	}
-	if c.Bool("create") && (opts.ReadOnly || opts.Adopt) {
-		return opts, usage("--create makes a new store: don't use it with --read-only or --adopt")
-	}
 	opts.MustExist = !c.Bool("create")
 	return opts, nil
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/logdir"
 )
 
 // parseMountSource returns the log directories, the cluster or the bucket of the first argument.
@@ -73,7 +75,7 @@ type mountSource struct {
 func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
 	const timeout, interval = 30 * time.Second, 50 * time.Millisecond
 	warmth, err := warmOptions(c, "warm-")
-	if err := cmp.Or(err, checkParents(from.LogDirs)); err != nil {
+	if err := cmp.Or(err, checkCreate(c, from.LogDirs)); err != nil {
 		return nil, err
 	}
 	opts.Background = true
@@ -81,9 +83,6 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 	for start := time.Now(); errors.Is(err, logstore.ErrLocked) && c.Bool("wait-for-lock") && time.Since(start) < timeout; {
 		time.Sleep(interval)
 		opened, err = openSource(c, from, source.Options{Options: opts}, hint)
-	}
-	if err != nil && !opts.ReadOnly && !opts.Adopt {
-		return nil, hintCreate(err, from.LogDirs, "--create makes a new store there")
 	}
 	if err != nil {
 		return nil, err
@@ -193,6 +192,24 @@ func cacheDir(given string) string {
 	return os.TempDir()
 }
 
+// checkCreate returns an error if a log directory is missing or empty, unless mount may and can create a store there.
+func checkCreate(c *cli.Context, dirs []string) error {
+	i := slices.IndexFunc(dirs, logdir.IsUnused)
+	onlyOpens := c.Bool("read-only") || c.Bool("adopt")
+	switch {
+	case i < 0:
+		return nil
+	case c.Bool("create") && onlyOpens:
+		return usage("--create makes a new store: don't use it with --read-only or --adopt")
+	case c.Bool("create") || strings.Contains(dirs[i], "://"):
+		return checkParents(dirs)
+	case onlyOpens:
+		return nil // opening it fails, and a new store is no way out
+	}
+	return fmt.Errorf("%s is %w: it is missing or empty; if it is on another disk, mount that first; --create makes a new store there",
+		dirs[i], logstore.ErrNotLogDir)
+}
+
 // checkParents returns an error if the parent of a log directory is missing. Then the
 // path is probably wrong, and no store should be created there.
 func checkParents(dirs []string) error {
@@ -202,7 +219,7 @@ func checkParents(dirs []string) error {
 			if strings.Contains(dir, "://") {
 				return usage("%s is neither a directory nor s3://BUCKET/PREFIX: for a service like S3, use that form and set AWS_ENDPOINT_URL", dir)
 			}
-			return fmt.Errorf("log directory %s is missing, and so is %s: correct the path, or mount its disk; for a new store, run mkdir -p, and give --create", dir, parent)
+			return fmt.Errorf("can't create log directory %s: %s does not exist: correct the path, or create it with mkdir -p", dir, parent)
 		}
 	}
 	return nil

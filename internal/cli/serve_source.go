@@ -65,7 +65,7 @@ func openStoredDirs(c *cli.Context, dirs []string, opts logstore.Options) (sourc
 	}
 	stored, err := open.Stored(dirs, c.String("state-dir"), opts)
 	if err != nil {
-		return nil, hintCreate(err, dirs, "--create makes a new store there, and --temporary needs no LOGDIR")
+		return nil, hintCreate(err, dirs)
 	}
 	if writer := stored.Writer(); writer != nil {
 		store, _ := writer.Opened()
@@ -102,6 +102,13 @@ func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
 	}
 	announceNew(c.App.ErrWriter, store)
 	return store.Close()
+}
+
+func hintCreate(err error, dirs []string) error {
+	if (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, logdir.IsUnused) {
+		return fmt.Errorf("%w; --create makes a new store there, and --temporary needs no LOGDIR", err)
+	}
+	return err
 }
 
 // checkStateDir returns an error if the state directory is in a log directory, where a broker would take it for a partition.

@@ -49,7 +49,7 @@ await logged 'topic created.*by-daemon' -t klogfs
 klogfs umount /mnt/events
 
 refused 1 'bogus: unknown mount option' mount -o bogus /mnt/events
-refused 32 'is missing, and so is' mount -o create -t fuse.klogfs /missing/store /mnt/bound
+refused 32 'does not exist' mount -o create -t fuse.klogfs /missing/store /mnt/bound
 
 # A user can mount what fstab allows.
 install -d -o app /srv/app /mnt/app
