@@ -20,7 +20,20 @@ import (
 // name. For a store or a mirror, one of them is an empty file whose name lets package check tell whether a copy is complete.
 func (p *Partition) RawFiles() ([]raw.File, error) {
 	files, err := p.rawFiles()
+	if err == nil {
+		err = p.checkNothingLost()
+	}
 	return files, unlessDirIsGone(err, p.log.Dir)
+}
+
+// checkNothingLost returns an error if our own log has lost records that an earlier copy may have. A program such as
+// rsync --delete would erase them there, too.
+func (p *Partition) checkNothingLost() error {
+	if lost := p.log.Lost(); lost != nil && p.log.Writable() && !p.log.Env.Mirror {
+		return fmt.Errorf("%s had lost the offsets %d to %d when klogfs started: save the copies that may have them, and mount again",
+			p.Name(), lost.From, lost.To-1)
+	}
+	return p.log.CheckFiles()
 }
 
 func (p *Partition) rawFiles() ([]raw.File, error) {

@@ -21,7 +21,7 @@ func TestCloseBeforeWaitingSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	closeStore(t, s)
-	if err := p.syncTo(want); err != nil {
+	if err := p.SyncTo(want); err != nil {
 		t.Errorf("sync: %v", err)
 	}
 	if err := p.CheckUsable(); err != nil {

@@ -42,6 +42,7 @@ type Log struct {
 	writer
 	opening
 	syncing
+	presence
 	summarizing
 	deferred
 	passing
@@ -127,6 +128,8 @@ type syncing struct {
 	syncMu        locks.Mutex[locks.PartitionSyncing]
 	lastNamed     *segment.Segment // the last one whose name is durable
 	recoveryPoint atomic.Int64
+	// running lets callers wait for the end of the current sync, instead of queueing for syncMu behind later ones.
+	running singleflight.Group
 }
 
 // New returns the log of a partition in a log directory. Call Open or CreateNew before any other
@@ -174,7 +177,7 @@ func (p *Log) Offline() error {
 	if cause := p.offlineCause.Load(); cause != nil {
 		return *cause
 	}
-	return cmp.Or(p.Dir.Failed(), p.Dir.Absent())
+	return cmp.Or(p.Dir.Failed(), p.Dir.Absent(), p.fileAbsent())
 }
 
 // LogDir returns the path of the log directory that contains the partition.
@@ -243,7 +246,7 @@ func (p *Log) CheckUsable() error {
 	if err := p.Dir.Absent(); err != nil { // its open files would take records, even if they were deleted
 		return fmt.Errorf("%s: %w: %w", p.Name(), ErrOffline, err)
 	}
-	return nil
+	return p.fileAbsent()
 }
 
 // checkNames returns an error if another log may have files with the names of this one: the partition
