@@ -130,7 +130,12 @@ func (c *conn) answer(b []byte) error {
 	if req.IsFlexible() && h.key != apiVersionsKey {
 		c.head = append(c.head, 0) // no tags
 	}
-	c.watch(req)
+	if h.key != produceKey {
+		c.late.await()
+	}
+	if c.late.isEmpty() { // else the lookout could send its byte within a late answer
+		c.watch(req)
+	}
 	response, err := c.respond(a, req)
 	c.working.Store(c.login.done)
 	if err == nil {
@@ -165,8 +170,10 @@ func (c *conn) respond(a api, req kmsg.Request) ([]byte, error) {
 	})
 }
 
-func (c *conn) encode(resp kmsg.Response) []byte {
-	b := resp.AppendTo(append(make([]byte, 0, 128), c.head...))
+func (c *conn) encode(resp kmsg.Response) []byte { return c.encodeAfter(c.head, resp) }
+
+func (c *conn) encodeAfter(head []byte, resp kmsg.Response) []byte {
+	b := resp.AppendTo(append(make([]byte, 0, 128), head...))
 	if b == nil { // the response repeats that string; a broker closes the connection for it, too
 		c.cancel(fmt.Errorf("%w: a string has more than 32,767 bytes", errMalformed))
 		return nil

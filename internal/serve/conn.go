@@ -19,7 +19,8 @@ import (
 	"klogfs/internal/serve/group"
 )
 
-// conn is the connection of a client. Only its goroutine uses it, except for cancel, lookout, opened and working.
+// conn is the connection of a client. Only its goroutine uses it, except for cancel, lookout, opened and working, and
+// for sending late answers.
 type conn struct {
 	*Server
 	// Advertised is that of the listener that has accepted the connection.
@@ -47,6 +48,7 @@ type conn struct {
 	pooled *[]byte
 	// listedRecords counts the refused records of the current Produce.
 	listedRecords atomic.Int32
+	late          lateAnswers
 }
 
 func newConn(ctx context.Context, s *Server, tcp *net.TCPConn) *conn {
@@ -66,6 +68,7 @@ func newConn(ctx context.Context, s *Server, tcp *net.TCPConn) *conn {
 // serve answers requests until the connection fails.
 func (c *conn) serve() (err error) {
 	defer c.survive(func(bug error) { err = bug })
+	defer c.late.close()
 	for {
 		request, err := c.readRequest()
 		if err == nil {
@@ -115,8 +118,15 @@ func timeoutAs(err, reason error) error {
 // mostAtOnce is how many bytes a client must take within stallTime.
 const mostAtOnce = 1 << 20
 
-// write sends a response, or its next part.
+// write sends a response, or its next part, after the late answers to earlier requests.
 func (c *conn) write(b []byte) error {
+	if len(b) > 0 {
+		c.late.await()
+	}
+	return c.writeNow(b)
+}
+
+func (c *conn) writeNow(b []byte) error {
 	b, err := c.lookout.stop(b)
 	if err != nil {
 		return err

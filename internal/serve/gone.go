@@ -153,6 +153,7 @@ func (l *lookout) stop(response []byte) ([]byte, error) {
 
 // drain stores the records with acks=0 that a client has sent before it went, behind the request that was given up.
 func (c *conn) drain() error {
+	c.late.await()
 	c.ctx = c.open
 	for {
 		b, err := c.readRequest()

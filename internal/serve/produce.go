@@ -20,12 +20,13 @@ import (
 // mostListedRecords limits the refused records that a response lists.
 const mostListedRecords = 5000
 
-// produce appends one batch to each partition. There are no replicas, so acks=all waits for no more than acks=1.
+// produce appends one batch to each partition. It returns nil for acks=0, and if the answer must wait for a sync.
 func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 	resp := kmsg.NewPtrProduceResponse()
 	resp.Topics = make([]kmsg.ProduceResponseTopic, len(req.Topics))
 	c.listedRecords.Store(0)
 	var syncing sync.WaitGroup
+	var unsynced []unsyncedBatch
 	awaited := false
 	topics := c.source.Catalog(false)
 	notAdded := c.addProduced(req, topics)
@@ -55,13 +56,21 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 				})
 			default:
 				awaited = awaited || p.Files().Awaited()
-				c.appendBatch(req, p, sent.Records, answer)
+				end := c.appendBatch(req, p, sent.Records, answer)
+				if answer.ErrorCode == 0 && c.mustSync(req, p) {
+					unsynced = append(unsynced, unsyncedBatch{p.Files(), end, answer})
+				}
 			}
 		}
 	}
 	syncing.Wait()
 	if awaited {
 		runtime.Gosched() // so a waiting fetch runs on this thread, and doesn't wait for another one to wake up
+	}
+	if len(unsynced) > 0 {
+		resp.SetVersion(req.Version)
+		c.answerAfterSync(resp, unsynced)
+		return nil
 	}
 	if req.Acks != 0 {
 		return resp
@@ -91,8 +100,8 @@ func (c *conn) producedTo(req *kmsg.ProduceRequest, topic namedTopic, number int
 	return p, err
 }
 
-// appendBatch appends the batch of a client, and fills in the answer.
-func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent []byte, answer *kmsg.ProduceResponseTopicPartition) {
+// appendBatch appends the batch of a client, and fills in the answer. It returns the offset after the batch.
+func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent []byte, answer *kmsg.ProduceResponseTopicPartition) int64 {
 	var info partition.AppendInfo
 	h, err := checkSent(req.Version, sent)
 	write := func() (err error) {
@@ -111,7 +120,7 @@ func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent
 	}
 	if err != nil {
 		c.refuseBatch(req, err, answer)
-		return
+		return 0
 	}
 	answer.BaseOffset, answer.LogStartOffset = info.FirstOffset, p.LogStartOffset()
 	if info.LogAppendTime != 0 {
@@ -120,6 +129,7 @@ func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent
 	if !info.Duplicate {
 		c.counted.producedRecords.Add(int64(h.Count))
 	}
+	return info.LastOffset + 1
 }
 
 // checkSent refuses what a log would take, but not from a client. The log checks the rest.

@@ -1,6 +1,7 @@
 // Package serve answers Kafka's clients from a source. It is one node, which leads every partition and coordinates every group and transaction.
 //
-// One goroutine for each connection reads a request, answers it, and then reads the next one. apis.go lists the requests.
+// One goroutine for each connection reads a request, answers it, and then reads the next one. Only a Produce with
+// acks=all is answered later, after its sync. apis.go lists the requests.
 // Package kmsg encodes all responses except that of Fetch, whose batches go from the page cache to the socket.
 package serve
 
@@ -14,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/base/system"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/serve/group"
 	"klogfs/internal/serve/group/journal"
@@ -69,9 +71,11 @@ type Server struct {
 	memory       memory
 	counted      counters
 	started      time.Time
+	// isTemporary is set for a store that ends with the process, and so needs no syncs.
+	isTemporary bool
 	// listing has an element for each request whose response grows with the number of partitions.
 	listing turns
-	// syncing has an element for each append that has a goroutine of its own.
+	// syncing has an element for each append or sync that has a goroutine of its own.
 	syncing turns
 	// searching has an element for each lookup of a time, and hashing for each step of a login.
 	searching, hashing turns
@@ -93,6 +97,7 @@ func New(from source.Stored, opts Options) *Server {
 	s.holding = make(turns, min(mostHeld, opts.Connections)) // the limit of open files may have lowered that number
 	if s.writer != nil {
 		store, d := s.writer.Opened()
+		s.isTemporary = system.IsExpendable(d)
 		s.transactions = transactions.Start(d, store, opts.Log)
 		s.writer.BeforeClose(s.transactions.Close)
 		s.journal = journal.New(store, opts.Log)

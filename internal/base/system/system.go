@@ -43,7 +43,7 @@ func CheckMirror() error {
 
 // CheckStore returns ErrNeedsLinux if this system may not write a store on a disk.FS.
 func CheckStore(disk any) error {
-	if _, ok := disk.(interface{ expendable() }); ok {
+	if IsExpendable(disk) {
 		return nil
 	}
 	const instead = "here, read it with klogfs cat or klogfs serve --read-only, or write to klogfs serve --temporary"
@@ -54,3 +54,9 @@ func CheckStore(disk any) error {
 type Expendable struct{}
 
 func (Expendable) expendable() {}
+
+// IsExpendable reports whether a disk.FS embeds Expendable.
+func IsExpendable(disk any) bool {
+	_, ok := disk.(interface{ expendable() })
+	return ok
+}

@@ -10,12 +10,14 @@ set -euo pipefail
 rawproduce() { "$work/bin/rawproduce" "$1" "$addr" "$topic" "$2"; }
 note() { echo "$2" >>"$results/$1"; }
 
-# new_topic FLAG...: creates $topic in place of the last one, and waits until the disk is idle.
+# new_topic: creates $topic in place of the last one, and waits until the disk is idle.
 new_topic() {
 	[ ! -e "$work/topic.$server" ] || "$klogfs" topic delete "kafka://$addr" --topic "$(cat "$work/topic.$server")" >/dev/null
 	topic=t$((++topics))
 	echo "$topic" >"$work/topic.$server"
-	"$klogfs" topic create "kafka://$addr" --topic "$topic" --partitions 1 "$@" >/dev/null
+	local settings=()
+	[ "$server" = klogfs ] || settings=(--config flush.messages=1) # klogfs syncs for acks=all, and a broker only with this
+	"$klogfs" topic create "kafka://$addr" --topic "$topic" --partitions 1 "${settings[@]}" >/dev/null
 	echo first | kcat -P -b "$addr" -t "$topic"
 	sleep 0.3
 	sync
@@ -50,9 +52,9 @@ latency() {
 	note "high.$server" "$high"
 }
 
-# rate NAME ACTION COUNT FLAG...: notes what rawproduce prints, with a topic that has these flags.
+# rate NAME ACTION COUNT: notes what rawproduce prints.
 rate() {
-	new_topic "${@:4}"
+	new_topic
 	rawproduce "$2" "$3" >>"$results/$1.$server"
 }
 
@@ -86,8 +88,8 @@ for ((round = -1; round <= rounds; round++)); do
 	turns load zstd with_franz zstd
 	turns load java with_java
 	turns latency
-	turns rate single single 32000
-	turns rate flushed single 4800 --config flush.messages=1
+	turns rate one one 1600
+	turns rate single single 4800
 	turns rate transactions transactions 500
 done
 
@@ -99,8 +101,8 @@ row kcat kcat
 row franz-go franz
 row "franz-go, zstd" zstd
 row "\`kafka-producer-perf-test.sh\`" java
+plain "single records of one producer" one /s
 plain "single records of 16 producers" single /s
-plain "the same with \`flush.messages=1\`" flushed /s
 plain "transactions of one producer" transactions /s
 plain "one record to a waiting fetch, median" median " µs"
 plain "the same, 99th percentile" high " µs"

@@ -73,8 +73,8 @@ func (c *clients) awaitTransaction() {
 	fixture.Eventually(c.t, func() bool { return count() > before+len(transactionalIDs) || c.t.Failed() })
 }
 
-// TestPowerCutWithClients is like TestPowerCut, for the producers of TestKillWithClients. Only the topic of the idempotent
-// ones has flush.messages=1. After each power failure, the transactional ones try to commit what they had open.
+// TestPowerCutWithClients is like TestPowerCut, for the producers of TestKillWithClients. No topic has settings for syncs:
+// acks=all must suffice. After each power failure, the transactional ones try to commit what they had open.
 func TestPowerCutWithClients(t *testing.T) {
 	fixture.Long(t)
 	require(t, append(powercut.Needs, "bash")...)

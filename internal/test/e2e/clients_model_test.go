@@ -23,7 +23,7 @@ import (
 )
 
 // clients are idempotent and transactional producers of franz-go, with what the store has told them. The former write to
-// the topic flushed, which has flush.messages=1. The latter write to the topics left and right, and commit an offset of a
+// the topic flushed, with acks=all. The latter write to the topics left and right, and commit an offset of a
 // group that has the name of their transactional ID.
 type clients struct {
 	t    *testing.T
@@ -74,7 +74,7 @@ func (c *clients) mountFlags() []string {
 
 func (c *clients) createTopics(point string) {
 	c.t.Helper()
-	mustRun(c.t, point, "mkdir -p topics/flushed topics/left topics/right && echo flush.messages=1 > topics/flushed/config")
+	mustRun(c.t, point, "mkdir -p topics/flushed topics/left topics/right")
 }
 
 // connect returns a client that never gives up, and comes back at once.

@@ -2,7 +2,8 @@
 //
 //	rawproduce batches ADDRESS TOPIC BYTES < lines   sends the lines in batches of a size, five in flight, and prints the milliseconds
 //	rawproduce latency ADDRESS TOPIC COUNT           sends records to a waiting fetch, and prints the median and the 99th percentile in µs
-//	rawproduce single ADDRESS TOPIC COUNT            sends single records from 16 connections, and prints the records per second
+//	rawproduce one ADDRESS TOPIC COUNT               sends single records, each after the last answer, and prints the records per second
+//	rawproduce single ADDRESS TOPIC COUNT            does that from 16 connections
 //	rawproduce transactions ADDRESS TOPIC COUNT      commits transactions of one record with franz-go, and prints the transactions per second
 package main
 
@@ -31,9 +32,11 @@ import (
 )
 
 func main() {
-	actions := map[string]func(address, topic string, n int){"batches": batches, "latency": latency, "single": single, "transactions": transactions}
+	actions := map[string]func(address, topic string, n int){
+		"batches": batches, "latency": latency, "one": single(1), "single": single(16), "transactions": transactions,
+	}
 	if len(os.Args) != 5 || actions[os.Args[1]] == nil {
-		log.Fatal("usage: rawproduce batches|latency|single|transactions ADDRESS TOPIC NUMBER")
+		log.Fatal("usage: rawproduce batches|latency|one|single|transactions ADDRESS TOPIC NUMBER")
 	}
 	actions[os.Args[1]](os.Args[2], os.Args[3], must(strconv.Atoi(os.Args[4])))
 }
@@ -136,8 +139,11 @@ func latency(address, topic string, count int) {
 	fmt.Println(times[count/2].Microseconds(), times[count*99/100].Microseconds())
 }
 
-func single(address, topic string, count int) {
-	const producers = 16
+func single(producers int) func(address, topic string, count int) {
+	return func(address, topic string, count int) { sendSingle(address, topic, count, producers) }
+}
+
+func sendSingle(address, topic string, count, producers int) {
 	produce, _ := request(topic, line, len(line))
 	var running sync.WaitGroup
 	begun := time.Now()
