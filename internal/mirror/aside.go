@@ -39,6 +39,7 @@ func (f *topicFollower) setAside(name string, copyOffsets offsetCopier) (dir str
 	switch {
 	case err == nil:
 		delete(f.existed, name)
+		f.incomplete.noteDeletion()
 	case last.replicas != nil && f.store.Logs(name) != nil: // they have the lag, and new ones would look like progress
 		last.Leaders = nil
 		f.next.byName[name] = last

@@ -22,8 +22,8 @@ type incompleteTopics struct {
 	mu sync.Mutex
 	// names is replaced, never changed.
 	names map[string]bool
-	// additions counts the changes that may have added names.
-	additions int64
+	// changes counts the times that a topic was added or deleted. Each outdates what was found out about the logs before.
+	changes int64
 }
 
 func newIncompleteTopics(store *logstore.Mirror) *incompleteTopics {
@@ -34,10 +34,10 @@ func newIncompleteTopics(store *logstore.Mirror) *incompleteTopics {
 	return t
 }
 
-func (t *incompleteTopics) current() (names map[string]bool, additions int64) {
+func (t *incompleteTopics) current() (names map[string]bool, changes int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.names, t.additions
+	return t.names, t.changes
 }
 
 // add durably adds topics. The caller must be within the gate.
@@ -49,17 +49,24 @@ func (t *incompleteTopics) add(topics ...string) error {
 		names[name] = true
 	}
 	if len(topics) > 0 {
-		t.additions++
+		t.changes++
 	}
 	return t.save(names)
 }
 
-// remove durably removes topics, unless one may have been added again since current has returned additions. The caller must be
-// within the gate, or have closed it.
-func (t *incompleteTopics) remove(topics []string, additions int64) error {
+// noteDeletion is called after a topic was set aside, because its name can now stand for a new topic.
+func (t *incompleteTopics) noteDeletion() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if additions != t.additions {
+	t.changes++
+}
+
+// remove durably removes topics. It does nothing if changes, which is a result of current, is outdated. The caller must be within
+// the gate, or have closed it.
+func (t *incompleteTopics) remove(topics []string, changes int64) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if changes != t.changes {
 		return nil
 	}
 	names := maps.Clone(t.names)
@@ -93,7 +100,7 @@ func (f *topicFollower) listIncomplete(meta cluster.Metadata) {
 			missing[name] = true
 		}
 	}
-	listed, additions := f.incomplete.current()
+	listed, changes := f.incomplete.current()
 	gone := slices.DeleteFunc(slices.Collect(maps.Keys(listed)), func(name string) bool { return stored[name] != "" || missing[name] })
 	added := slices.DeleteFunc(slices.Collect(maps.Keys(missing)), func(name string) bool { return listed[name] })
 	added = append(added, f.emptied...)
@@ -101,7 +108,7 @@ func (f *topicFollower) listIncomplete(meta cluster.Metadata) {
 		return
 	}
 	err := f.gate.pass(func() error {
-		if err := f.incomplete.remove(gone, additions); err != nil {
+		if err := f.incomplete.remove(gone, changes); err != nil {
 			return err
 		}
 		return f.incomplete.add(added...)
@@ -110,7 +117,7 @@ func (f *topicFollower) listIncomplete(meta cluster.Metadata) {
 		f.emptied = nil
 		return
 	}
-	for _, name := range added {
+	for _, name := range added { // the other changes can wait for a later update
 		f.next.failed[name] = err
 	}
 }
@@ -132,7 +139,7 @@ func emptiedTopics(store *logstore.Mirror, last *status.Status) (topics []string
 // noteWhole removes the topics that have caught up from the incomplete ones. With a bucket, the caller must have closed the gate
 // for a snapshot, which makes the records durable together with the list.
 func (m *Mirror) noteWhole() error {
-	listed, additions := m.incomplete.current()
+	listed, changes := m.incomplete.current()
 	whole := slices.DeleteFunc(slices.Collect(maps.Keys(listed)), func(name string) bool { return !m.hasAllOf(name) })
 	if len(whole) == 0 {
 		return nil
@@ -142,7 +149,7 @@ func (m *Mirror) noteWhole() error {
 			return err
 		}
 	}
-	return m.incomplete.remove(whole, additions)
+	return m.incomplete.remove(whole, changes)
 }
 
 // hasAllOf reports whether each partition of a topic has caught up in this run.

@@ -9,7 +9,7 @@
 //	describe.go   saves the configuration of the cluster (settings.go), applies delayed changes (delay.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
 //	report.go     writes the status, logs problems (problem_log.go), and notices when the mirror has caught up (up_to_date.go)
-//	              and which topics it has all of (incomplete.go)
+//	incomplete.go lists the topics that no run has had all of
 //	bucket_*.go   commit states, if the directory is in a bucket. The commits of groups then wait for their records (held*.go)
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell

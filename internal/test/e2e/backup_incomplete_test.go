@@ -70,6 +70,7 @@ func TestIncompleteBackup(t *testing.T) {
 
 	s.must("kill -9 $(cat pid)")
 	stop()
+	s.must("rm $B/status.json") // as after a kill before the first status
 	s.checkIncomplete("$B")
 	for _, read := range []string{"cat mnt/big-0/values", "cat mnt/topics/big/values", "cat mnt/big-1/follow", "ls mnt/big-0/offset/"} {
 		s.must("if "+read+"; then exit 1; fi", "Input/output error")
