@@ -30,11 +30,14 @@ type contentNode struct {
 	content
 	// extraMode is added to the mode bits for reading.
 	extraMode uint32
+	// isRaw is set in raw/, whose modes end up in copies.
+	isRaw bool
 }
 
 func (n *contentNode) attr(a *fuse.Attr, c content) {
 	n.m.fileAttr(a, int64(len(c.data)), c.modified)
-	a.Mode |= n.extraMode &^ n.m.opts.Umask
+	a.Mode |= n.extraMode
+	a.Mode &^= n.m.umask(n.isRaw)
 }
 
 // Getattr returns the attributes.

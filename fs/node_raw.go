@@ -26,6 +26,15 @@ type rawNode struct {
 	store source.RawStore
 }
 
+// umask returns the mode bits that a file or directory lacks. Without AllowOther, the kernel keeps other users out whatever the
+// modes are. But copies of raw/ have only their modes to protect them.
+func (m *Mount) umask(isRaw bool) uint32 {
+	if isRaw && !m.opts.AllowOther {
+		return m.opts.Umask | 0o077
+	}
+	return m.opts.Umask
+}
+
 func idRawRoot(name string) gofs.StableAttr {
 	return namedInode(syscall.S_IFREG, 0, kindRawRootFile, name)
 }
@@ -37,7 +46,8 @@ func (n *rawNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (
 			f, err := n.store.RootFile(name)
 			return content{f.Content, f.ModTime}, err
 		}
-		return n.enterSmallFile(ctx, idRawRoot(name), read, &contentNode{node: node{m: n.m}, extraMode: ownerWritable}, out)
+		file := &contentNode{node: node{m: n.m}, extraMode: ownerWritable, isRaw: true}
+		return n.enterSmallFile(ctx, idRawRoot(name), read, file, out)
 	}
 	p, errno := n.m.partition(ctx, name)
 	if errno != 0 {
@@ -179,7 +189,8 @@ type rawFileNode struct {
 // that a broker can use it. The file itself can't be opened for writing.
 func (n *rawFileNode) attr(a *fuse.Attr, size int64, modified time.Time) {
 	n.m.fileAttr(a, size, modified)
-	a.Mode |= ownerWritable &^ n.m.opts.Umask
+	a.Mode |= ownerWritable
+	a.Mode &^= n.m.umask(true)
 	if !n.sealed || !n.m.passthrough(n.p.LogDir()) { // without requests, a buffer that fits the processor's cache is faster
 		setBlockSize(a)
 	}
