@@ -137,7 +137,7 @@ func (m *Mount) dirAttr(a *fuse.Attr, isRaw bool) {
 	} else {
 		a.Mode |= ownerWritable // so that a copy of the directory can be deleted
 	}
-	a.Mode &^= m.opts.Umask
+	a.Mode &^= m.umask(isRaw)
 	a.Nlink = 2
 	setTime(a, m.started)
 }
