@@ -3,9 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -25,7 +28,7 @@ func healthCommand() *cli.Command {
   klogfs health --timeout 1s && echo ready
 
 The default is the first address of KLOGFS_LISTEN, or ` + defaultListen + `. The check needs no login, and
-doesn't verify certificates.`,
+doesn't verify certificates. Without --users or --insecure, a server answers only its own user and root.`,
 		Flags:        []cli.Flag{&cli.DurationFlag{Name: "timeout", Value: 5 * time.Second, Usage: "fail after `DURATION` without an answer"}},
 		OnUsageError: usageError,
 		Action:       healthAction,
@@ -49,6 +52,9 @@ func healthAction(c *cli.Context) error {
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s doesn't answer within %v", address, timeout)
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		return fmt.Errorf("%s closes the connection: without --users or --insecure, klogfs admits only its own user and root; "+
+			"see the server's log", address)
 	}
 	return fmt.Errorf("%s doesn't answer: %w", address, err)
 }

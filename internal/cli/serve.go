@@ -22,7 +22,7 @@ func serveCommand() *cli.Command {
 
 Clients can write to a store, which is a log directory of klogfs. A broker's directory or a backup is
 only read. COMMAND gets the address in KAFKA_BOOTSTRAP_SERVERS, and klogfs exits with its code.
-Without --users, every user of this machine can use all topics.`,
+Only your own user and root can connect, unless you give --users, --insecure or --temporary.`,
 		Flags:        serveFlags(),
 		OnUsageError: usageError,
 		Action:       serveAction,

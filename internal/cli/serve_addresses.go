@@ -119,6 +119,13 @@ func openPorts(addresses []listenAddress, opts *serve.Options) error {
 			opts.Listeners = append(opts.Listeners, l)
 		}
 	}
+	if !opts.OwnerOnly {
+		return nil
+	}
+	if err := system.CheckPeerUID(opts.Listeners[0].TCPListener); err != nil {
+		closePorts(opts)
+		return fmt.Errorf("can't tell which user a client runs as: %w: give --users FILE for logins, or --insecure to admit every user", err)
+	}
 	return nil
 }
 

@@ -61,7 +61,7 @@ func announceServer(c *cli.Context, server *serve.Server) {
 		st.Address, usertext.Count(st.Topics, "topic", "topics"), usertext.Count(st.Partitions, "partition", "partitions"), try)
 }
 
-// announceAccess tells who can use the server, unless that needs a login and is encrypted.
+// announceAccess tells if other users can use the server without a login, or other machines without TLS.
 func announceAccess(c *cli.Context, server *serve.Server, writable bool) {
 	may := "read"
 	if writable {
@@ -82,7 +82,7 @@ func announceAccess(c *cli.Context, server *serve.Server, writable bool) {
 		warn(c, "everybody who reaches %s can %s all topics; --users demands a login", strings.Join(public, " or "), may)
 	case len(public) > 0 && server.TLS == nil:
 		warn(c, "passwords and records cross the network in the clear; --tls-cert encrypts them")
-	case server.Users == nil && !c.Bool("temporary"):
+	case server.Users == nil && !server.OwnerOnly && !c.Bool("temporary"):
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: every user of this machine can %s all topics; --users demands a login\n", may)
 	}
 }

@@ -28,7 +28,7 @@ func listenFlags() []cli.Flag {
 		&cli.StringFlag{Name: "users", Usage: "require a login; `FILE` has lines NAME=PASSWORD"},
 		&cli.StringFlag{Name: "tls-cert", Usage: "use TLS with the PEM certificates in `FILE`"},
 		&cli.StringFlag{Name: "tls-key", Usage: "read the private key from `FILE`, not from --tls-cert"},
-		boolFlag("insecure", "accept other machines without TLS or without a login"),
+		boolFlag("insecure", "accept other users without a login, and other machines without a login or TLS"),
 		boolFlag("any-replication-factor", "treat a replication factor above 1 as 1"),
 		&cli.IntFlag{Name: "max-connections", Value: limits.Connections, Usage: "keep at most `N` connections open"},
 		&cli.StringFlag{Name: "max-request-size", Value: size(limits.RequestBytes), Usage: "refuse requests over `BYTES`"},
@@ -51,6 +51,7 @@ func listenOptions(c *cli.Context) (addresses []listenAddress, opts serve.Option
 	if opts.Users, err = serveUsers(c); err != nil {
 		return nil, opts, err
 	}
+	opts.OwnerOnly = opts.Users == nil && !c.Bool("insecure") && !c.Bool("temporary")
 	opts.AllowDelete = c.Bool("allow-delete")
 	opts.AnyReplicationFactor = c.Bool("any-replication-factor")
 	return addresses, opts, nil

@@ -29,7 +29,7 @@ func (o *Options) RegistryURL() string {
 // serveRegistry answers the registry's clients until the context ends.
 func (s *Server) serveRegistry(ctx context.Context) {
 	opts := registry.Options{Topic: s.Registry.Topic, Writable: s.Registry.Writable, TLS: s.TLS, Users: s.Users, Log: s.Log}
-	if err := registry.New(s.source, opts).Serve(ctx, s.Registry.TCPListener); err != nil {
+	if err := registry.New(s.source, opts).Serve(ctx, s.clientListener(s.Registry.Listener)); err != nil {
 		s.Log.Error("the registry has stopped", slog.Any("cause", err))
 	}
 }

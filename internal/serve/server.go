@@ -31,6 +31,8 @@ type Options struct {
 	// TLS is nil without encryption, and Users without a login.
 	TLS   *tls.Config
 	Users *sasl.Users
+	// OwnerOnly admits only the clients that run as this process's user or as root. All listeners must be on loopback addresses.
+	OwnerOnly bool
 	// AllowDelete lets clients delete topics, records and groups.
 	AllowDelete bool
 	// AnyReplicationFactor takes a replication factor above 1 as 1, for applications that have one built in.
@@ -136,8 +138,9 @@ func (s *Server) Serve(ctx context.Context) {
 func (s *Server) accept(ctx context.Context, l Listener) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	clients := s.clientListener(l)
 	for {
-		tcp, err := l.AcceptTCP()
+		client, err := clients.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
@@ -146,7 +149,7 @@ func (s *Server) accept(ctx context.Context, l Listener) {
 			_ = timelimit.Sleep(ctx, 100*time.Millisecond) // the next call notices the end
 			continue
 		}
-		c := newConn(ctx, s, tcp)
+		c := newConn(ctx, s, client.(*net.TCPConn))
 		c.Advertised = l.Advertised
 		if !s.admit(c) {
 			c.end(errTooMany)
