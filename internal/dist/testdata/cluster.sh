@@ -14,6 +14,8 @@ await mirrored second
 served() { klogfs cat kafka://127.0.0.1:19092 orders | grep -x "$1"; }
 await served second
 [ "$(ps -o uid= -p $(main klogfs-serve@prod))" -gt 0 ]
+refused 1 'only its own user and root' su app -c 'klogfs health 127.0.0.1:19092'
+await logged 'client refused.*(app)' -t klogfs
 klogfs groups kafka://127.0.0.1:19092 --reset-offsets --group reader --topic orders --to-offset 1 --execute
 grep '"sentBytes"' /var/lib/klogfs-serve/prod/status.json
 

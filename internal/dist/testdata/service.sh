@@ -50,6 +50,15 @@ await logged 'makes a new store there' -u klogfs@disk
 rmdir /srv/disk /var/lib/klogfs/disk
 rm /etc/klogfs/disk.conf
 
+# The sandbox lets klogfs look up the users of its clients.
+echo 'OPTIONS=--listen 127.0.0.1:0' > /etc/klogfs/clients.conf
+systemctl start klogfs@clients
+address=$(grep -m 1 -o '127\.0\.0\.1:[0-9]*' /mnt/clients/status.json)
+klogfs health "$address"
+refused 1 'only its own user and root' setpriv --reuid nobody --regid nogroup --clear-groups klogfs health "$address"
+systemctl stop klogfs@clients
+rm -r /etc/klogfs/clients.conf /var/lib/klogfs/clients /mnt/clients
+
 # A wrong option fails the start.
 echo OPTIONS=--bogus > /etc/klogfs/broker.conf
 refused 1 'Job for klogfs@broker.service failed' systemctl start klogfs@broker
