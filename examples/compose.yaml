@@ -7,7 +7,7 @@ services:
     environment:
       KLOGFS_LISTEN: 0.0.0.0:19092,0.0.0.0:9092
       KLOGFS_ADVERTISE: kafka:19092,127.0.0.1:9092
-      # No login and no TLS, so the port is published to this machine only.
+      # No login and no TLS, so the port is published to this machine only. All its users can connect.
       KLOGFS_INSECURE: "true"
       KLOGFS_TOPIC: orders:3
       KLOGFS_ALLOW_DELETE: "true"
