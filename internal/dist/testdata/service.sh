@@ -64,6 +64,7 @@ echo OPTIONS=--bogus > /etc/klogfs/broker.conf
 refused 1 'Job for klogfs@broker.service failed' systemctl start klogfs@broker
 systemctl stop klogfs@broker
 await logged bogus -t klogfs
+rm -r /var/lib/klogfs/broker # the unit has created its default store
 
 # So does a mistyped key.
 echo SORCE=/srv/broker > /etc/klogfs/broker.conf
