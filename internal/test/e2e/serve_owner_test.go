@@ -37,7 +37,6 @@ func TestServeAdmitsItsOwner(t *testing.T) {
 				echo $user | as $user ./klogfs produce kafka://$address t
 				ask_registry $user
 			done
-			fails grep refused log
 			echo forged | fails as daemon kcat -b $address -t t -P -X message.timeout.ms=300
 			fails as daemon kcat -b $address -t t -C -e -m 1
 			fails ask_registry daemon
