@@ -128,7 +128,7 @@ func (m *Mount) owner(a *fuse.Attr) {
 }
 
 // dirAttr fills in the attributes of a directory. Outside raw/, all writers may try to change each directory.
-// Otherwise, the kernel would refuse the removals of other users, and removalGuard would never learn of them.
+// Otherwise, the kernel would refuse the removals of other users, and the file errors could not say why.
 func (m *Mount) dirAttr(a *fuse.Attr, isRaw bool) {
 	m.owner(a)
 	a.Mode = syscall.S_IFDIR | 0o555

@@ -1,6 +1,7 @@
 package fs
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +14,11 @@ import (
 	"klogfs/logstore/config"
 )
 
-// use parses the text of a configuration, and checks or applies it. If a key or value is wrong, the error has its line.
-func (h *configHandle) use(ctx context.Context, raw []byte, do func(context.Context, config.Change) error) error {
+// emptyList is an empty value, such as the cleanup.policy that keeps all records, as kafka-configs.sh writes it. KEY= would remove the key.
+const emptyList = "[]"
+
+// useText parses the text of a configuration, and checks or applies it. If a key or value is wrong, the error has its line.
+func useText(ctx context.Context, raw []byte, do func(ctx context.Context, changes map[string]string) error) error {
 	text, err := usertext.Clean(raw)
 	var values map[string]string
 	if err == nil {
@@ -23,13 +27,38 @@ func (h *configHandle) use(ctx context.Context, raw []byte, do func(context.Cont
 	if err != nil {
 		return fmt.Errorf("%w: %w", logstore.ErrInvalidConfig, err)
 	}
-	change := config.Change{Values: config.Normalize(values), Replace: !h.appends || h.emptied}
-	if err = do(ctx, change); errors.Is(err, logstore.ErrInvalidConfig) {
+	changes := config.Normalize(values)
+	for key, value := range changes {
+		if value == emptyList {
+			changes[key] = " " // as config.WithChanges takes it
+		}
+	}
+	if err = do(ctx, changes); errors.Is(err, logstore.ErrInvalidConfig) {
 		if line := lineOfError(text, values, err); line > 0 {
 			err = fmt.Errorf("line %d: %w", line, err)
 		}
 	}
 	return err
+}
+
+// checkWritten checks a text whose bytes from start to end were just written. If they end a line, that finds all errors up to
+// there. An unfinished line may be the last one, so it must not delete records either. But the line may also go on, so it
+// is left to the close if it arrives in pieces: the first digits of a long retention are a short one.
+func (h *configHandle) checkWritten(ctx context.Context, text []byte, start, end int) error {
+	if text[end-1] == '\n' || text[end-1] == 0 { // a line of UTF-16 may end with a zero
+		return h.checkLines(ctx, text[:end])
+	}
+	lineStart := bytes.LastIndexByte(text[:end], '\n') + 1
+	if h.n.m.opts.AllowDelete || lineStart < start {
+		return nil
+	}
+	if rest := bytes.IndexByte(text[end:], '\n'); rest >= 0 { // the write has replaced only the beginning of a line
+		end += rest
+	}
+	if err := useText(ctx, text[:end], h.n.check); errors.Is(err, errNeedsAllowDelete) {
+		return err
+	}
+	return nil // the rest of the line may mend any other error
 }
 
 // checkLines checks a text that ends with a line. If it is long, only the lines since the last check are parsed, so that
@@ -38,14 +67,10 @@ func (h *configHandle) checkLines(ctx context.Context, text []byte) error {
 	const long = 64 << 10
 	from := h.checked
 	h.checked = len(text)
-	if len(text) > long && from < len(text) && h.use(ctx, text[from:], h.check) == nil {
+	if len(text) > long && from < len(text) && useText(ctx, text[from:], h.n.check) == nil {
 		return nil
 	}
-	return h.use(ctx, text, h.check)
-}
-
-func (h *configHandle) check(ctx context.Context, change config.Change) error {
-	return h.n.m.store.CheckConfig(ctx, h.n.of.topic, change)
+	return useText(ctx, text, h.n.check)
 }
 
 // lineOfError returns the line of the key that an error names first, or 0. Brokers have no other way to tell.

@@ -16,11 +16,7 @@ func (n *dirNode) OpendirHandle(ctx context.Context, _ uint32) (gofs.FileHandle,
 			return nil, 0, errno
 		}
 	}
-	list := func(ctx context.Context) (gofs.DirStream, syscall.Errno) {
-		defer n.m.guard.hold(ctx)()
-		return dir.(gofs.NodeReaddirer).Readdir(ctx)
-	}
-	return &dirHandle{list: list}, 0, 0
+	return &dirHandle{list: dir.(gofs.NodeReaddirer).Readdir}, 0, 0
 }
 
 // dirHandle is an open directory. The stream of its entries must also implement

@@ -21,7 +21,7 @@
 //	node_content.go    small files that are generated at the lookup; node_query.go: at the open
 //	node_command.go    small files that run what is written to them
 //	node_pending.go    files whose lookup waits for a cluster
-//	removal_guard.go   rm -r
+//	allow_delete.go    what a mount refuses without --allow-delete
 //
 // The tree:
 //
@@ -37,7 +37,7 @@
 //	  node_offset.go     records by offset, with xattr.go; node_time.go: by time; node_range.go: ranges of both
 //	node_topics.go       topics, with
 //	  node_topic_files.go  the files that read all their partitions; node_topic_view.go: their views, from package topictext
-//	  node_config.go     their settings, with config_text.go and config_omitted.go
+//	  node_config.go     their settings, with config_text.go
 //	  node_keys.go       their keys, with node_keys_reader.go
 //	node_groups.go       consumer groups, with node_committed.go, node_commit.go and node_unread.go
 //	node_raw.go          segments

@@ -39,6 +39,7 @@ var errnos = []struct {
 	{logstore.ErrInvalidLine, syscall.EINVAL},
 	{placement.ErrMissesKey, syscall.EINVAL},
 	{logstore.ErrNotDeletable, syscall.EPERM},
+	{errNeedsAllowDelete, syscall.EPERM},
 	{logstore.ErrDeleted, syscall.ESTALE},
 	{logstore.ErrOffline, syscall.EIO},
 	{logstore.ErrLost, syscall.EIO},

@@ -35,8 +35,7 @@ var ErrNoFUSE = errors.New("FUSE is not available")
 type Options struct {
 	// AllowOther lets other users access the mount. The kernel checks modes and owners.
 	AllowOther bool
-	// AllowDelete lets rmdir delete topics and partitions, an emptied config shorten retention, and a process remove keys and
-	// committed offsets right after it was refused another removal.
+	// AllowDelete lets writers delete topics, partitions, records, keys and committed offsets, also by a setting.
 	AllowDelete bool
 	// ExactSizes gives every program the exact size of a view, however long measuring takes.
 	ExactSizes bool
@@ -83,8 +82,9 @@ type Mount struct {
 	events   events
 	releases kernel.Releases
 	removed  removals
-	guard    removalGuard
 	nodes    versions
+	// creators has the process that has created a key's file with O_EXCL.
+	creators caller.Recent[gofs.StableAttr, caller.Instance]
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
 	// measuring, lastOpened and openViews are for the attributes of views.

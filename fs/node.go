@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"strings"
 	"syscall"
@@ -120,13 +121,21 @@ func (n *dirNode) Mkdir(context.Context, string, uint32, *fuse.EntryOut) (*gofs.
 }
 
 // Rmdir refuses. Directories in which directories can be deleted have their own Rmdir.
-func (n *dirNode) Rmdir(ctx context.Context, _ string) syscall.Errno {
-	return n.refuseRemoval(ctx, errProtected)
+func (n *dirNode) Rmdir(_ context.Context, name string) syscall.Errno {
+	return n.refuseRemoval(name, errProtected)
 }
 
 // Unlink refuses.
-func (n *dirNode) Unlink(ctx context.Context, _ string) syscall.Errno {
-	return n.refuseRemoval(ctx, errProtected)
+func (n *dirNode) Unlink(_ context.Context, name string) syscall.Errno {
+	return n.refuseRemoval(name, errProtected)
+}
+
+var errProtected = fmt.Errorf("%w; rmdir deletes a topic in topics/, if the mount has --allow-delete; klogfs umount ends the mount", errManaged)
+
+// refuseRemoval refuses to remove an entry. The file errors keeps one line for each cause, or rm -r would push out all others.
+func (n *dirNode) refuseRemoval(name string, cause error) syscall.Errno {
+	n.m.errors.add(cause.Error(), n.pathOf(name)+": "+cause.Error())
+	return n.m.refusal()
 }
 
 // Mknod refuses.

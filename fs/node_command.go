@@ -3,6 +3,7 @@ package fs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -22,6 +23,8 @@ type commandNode struct {
 	// run executes a line with the context of the request. operation describes that in the log.
 	operation string
 	run       func(ctx context.Context, text string) error
+	// check, unless it is nil, returns errNeedsAllowDelete if run would, and changes nothing.
+	check func(ctx context.Context, text string) error
 	// sync makes durable what run changed; nil if run does.
 	sync func() error
 	// maxLine is the length of the longest line, in bytes.
@@ -86,6 +89,12 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 		h.text, h.cut = "", !ended // closing the file must not run its beginning
 		err := cmp.Or(usertext.CheckEncoding([]byte(text)), fmt.Errorf("the text is over %d bytes; write one short line", h.n.maxLine))
 		return 0, h.errno(fmt.Errorf("%w: %w", err, syscall.EINVAL))
+	}
+	if !ended && h.n.check != nil { // the close would run the line, but a shell ignores its error
+		if err := h.n.check(ctx, strings.TrimSpace(text)); errors.Is(err, errNeedsAllowDelete) {
+			h.text, h.cut = "", true
+			return 0, h.errno(err)
+		}
 	}
 	if h.text == "" {
 		h.by.ForgetWorkers()

@@ -65,7 +65,6 @@ func (n *committedNode) Opendir(ctx context.Context) syscall.Errno {
 
 // Lookup finds a file.
 func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	defer n.m.guard.hold(ctx)()
 	if err := n.m.awaitClosed(ctx, n.tp.Topic); err != nil {
 		return nil, toErrno(err)
 	}
@@ -111,15 +110,12 @@ func (n *committedNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Er
 // it exists.
 func (n *committedNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	if name == nameOffset {
-		return n.deleteOffsets(ctx, n.group, n.tp)
-	}
-	if errno := n.checkGuard(ctx); errno != 0 {
-		return errno
+		return n.deleteOffsets(ctx, name, n.group, n.tp)
 	}
 	_, err := n.committed(ctx)
 	switch {
 	case err == nil:
-		return n.refuseRemoval(ctx, errManaged)
+		return n.refuseRemoval(name, errManaged)
 	case hasNoCommits(err):
 		return 0
 	}

@@ -2,9 +2,11 @@ package fs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"sort"
@@ -20,11 +22,10 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
-	"klogfs/logstore/config"
 )
 
-// configNode shows a topic's configuration as properties. What is written between open and close
-// replaces it.
+// configNode shows a topic's configuration as properties. The keys that are written between open and close
+// change, and the others stay.
 type configNode struct {
 	contentNode
 	of *topicNode
@@ -56,7 +57,7 @@ func (n *topicNode) config(ctx context.Context) (content, error) {
 	}
 	lines := make([]string, 0, len(config))
 	for key, value := range config {
-		lines = append(lines, key+"="+value+"\n")
+		lines = append(lines, key+"="+cmp.Or(value, emptyList)+"\n")
 	}
 	sort.Strings(lines)
 	return content{[]byte(strings.Join(lines, "")), n.m.started}, nil
@@ -76,7 +77,7 @@ func (n *configNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.A
 	return 0
 }
 
-// Setattr truncates what is being written. Truncating a file that isn't open removes all keys.
+// Setattr truncates what is being written. Truncating a file that isn't open changes nothing.
 func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	errno := n.contentNode.Setattr(ctx, f, in, out)
 	size, ok := in.GetSize()
@@ -87,30 +88,47 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 		n.m.writing.Writers.Add(ctx, n.StableAttr().Ino) // some programs set the mode next, and write then
 		return h.truncate(ctx, size)
 	}
-	return n.errno(n.configure(ctx, config.Change{Replace: true}))
+	return n.errno(n.checkNoneLeftOut(ctx, nil))
 }
 
 // configure changes the configuration, unless the topic was deleted. There may be a new topic
 // with the same name.
-func (n *configNode) configure(ctx context.Context, change config.Change) error {
+func (n *configNode) configure(ctx context.Context, changes map[string]string) error {
 	if n.of.Deleted() {
 		return logstore.ErrDeleted
 	}
-	var omissions []omission
-	var err error
-	if change.Replace {
-		omissions, err = n.m.checkOmissions(ctx, n.of.topic, change.Values)
+	if len(changes) == 0 {
+		return nil
 	}
+	if err := n.check(ctx, changes); err != nil {
+		return err
+	}
+	return n.m.store.Configure(ctx, n.of.topic, changes)
+}
+
+func (n *configNode) check(ctx context.Context, changes map[string]string) error {
+	return n.m.checkConfig(ctx, n.of.topic, changes)
+}
+
+// checkNoneLeftOut returns an error if a text that replaces the file lacks keys that the topic has. They stay, but somebody who
+// has deleted a line must learn that.
+func (n *configNode) checkNoneLeftOut(ctx context.Context, named map[string]string) error {
+	own, err := n.m.store.TopicConfig(ctx, n.of.topic)
 	if err != nil {
 		return err
 	}
-	if err := n.m.store.Configure(ctx, n.of.topic, change); err != nil {
-		return err
+	var removals []string
+	for _, key := range slices.Sorted(maps.Keys(own)) {
+		if _, ok := named[key]; !ok {
+			removals = append(removals, key+"=")
+		}
 	}
-	for _, o := range omissions {
-		n.m.warn(n.path(), 0, o.String(), "> replaces all keys, and >> changes only those that you write")
+	if len(removals) == 0 {
+		return nil
 	}
-	return nil
+	const message = "the settings in the text apply, but those that it leaves out stay; append with >> to change only some, " +
+		"or write a line KEY= to remove one (%s): %w"
+	return fmt.Errorf(message, strings.Join(removals, " "), syscall.EINVAL)
 }
 
 func (n *configNode) path() string { return path.Join(tree.TopicsDir, n.of.topic, "config") }
@@ -136,6 +154,7 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0, syncsWrites: flags&syscall.O_DSYNC != 0,
 	}
 	h.by.Workers.Add(kernel.Thread(ctx))
+	h.rewritten = h.emptied
 	if !h.appends && !h.emptied {
 		h.text = slices.Clip(n.data)
 	}
@@ -155,11 +174,13 @@ type configHandle struct {
 	memory memoryShare
 	// text is the content of the file, or what was appended. Its bytes never change.
 	text    []byte
-	changed bool
-	tried   bool // whether a write was attempted
+	changed bool // whether the text is still to be applied
 	checked int  // the length of the text that was checked last
-	refused bool // whether a write was refused or a writer killed: then nothing is applied
-	emptied bool // whether the file was truncated
+	emptied bool // whether the file was truncated to nothing
+	// rewritten is set if the text replaces the file, until a close has looked for keys that it leaves out.
+	rewritten bool
+	// refused is the errno of all writes after one was refused or a writer killed. Then nothing is applied.
+	refused syscall.Errno
 }
 
 // truncate shortens the text, as a program does that rewrites the file in place.
@@ -170,12 +191,15 @@ func (h *configHandle) truncate(ctx context.Context, size uint64) syscall.Errno 
 	switch {
 	case size == 0:
 		h.text, h.emptied = nil, true
+		h.changed = false
+		h.rewritten = h.refused == 0
 	case h.appends && !h.emptied: // the changes have no positions in the file
 	case size > uint64(len(h.text)):
-		h.abandon()
-		return syscall.EINVAL
+		return h.abandon(syscall.EINVAL)
 	case size < uint64(len(h.text)):
-		h.text, h.changed, h.tried = h.text[:size:size], !h.refused, true
+		h.text = h.text[:size:size]
+		h.changed = h.refused == 0
+		h.rewritten = h.changed
 	}
 	return 0
 }
@@ -190,21 +214,19 @@ func (h *configHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadRe
 	return slice(h.text, b, off), 0
 }
 
-// Write changes the text. If the data ends with a whole line, a wrong key or value up to there
-// fails immediately, as does a full disk: few programs check the result of close(2).
+// Write changes the text. A full disk and what checkWritten finds fail immediately: few programs check the result of close(2).
 func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	const maxSize = 1 << 20
 	h.n.m.releases.End(&h.release)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tried = true
 	h.by.SetUser(kernel.Thread(ctx))
 	h.by.Workers.Add(kernel.Thread(ctx))
 	if h.n.of.Deleted() {
 		return 0, syscall.ESTALE
 	}
-	if h.refused {
-		return 0, syscall.EINVAL
+	if h.refused != 0 {
+		return 0, h.refused
 	}
 	at := len(h.text)
 	if !h.appends {
@@ -212,8 +234,7 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	}
 	end := at + len(data)
 	if end > maxSize {
-		h.refused, h.changed = true, false
-		return 0, h.n.errno(fmt.Errorf("a configuration may have 1 MiB; check that it is the right file: %w", syscall.EFBIG))
+		return 0, h.abandon(h.n.errno(fmt.Errorf("a configuration may have 1 MiB; check that it is the right file: %w", syscall.EFBIG)))
 	}
 	var text []byte
 	if at == len(h.text) {
@@ -225,53 +246,59 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	if checkRoom := h.n.m.can.RoomForConfig; checkRoom != nil && err == nil {
 		err = checkRoom(len(text))
 	}
-	if err == nil && (text[end-1] == '\n' || text[end-1] == 0) { // a line of UTF-16 may end with a zero
-		err = h.checkLines(ctx, text[:end])
+	if err == nil {
+		err = h.checkWritten(ctx, text, at, end)
 	}
 	if err != nil {
-		h.refused, h.changed = true, false
-		return 0, h.n.errno(err)
+		return 0, h.abandon(h.n.errno(err))
 	}
 	h.text, h.changed = text, true
+	h.rewritten = !h.appends || h.emptied
 	h.n.m.writing.Writers.Add(ctx, h.n.StableAttr().Ino)
 	return uint32(len(data)), 0
 }
 
 // Flush applies what was written, unless a process that may continue to write has the file open:
-// an incomplete configuration could delete records. For the same reason, it discards the text of a killed writer.
+// an incomplete number could delete records. For the same reason, it discards the text of a killed writer.
 func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	onlyEmptied := h.emptied && !h.tried
-	if !h.changed && !onlyEmptied {
+	if !h.changed && !h.rewritten {
 		return 0
 	}
 	state, err := h.by.Close(kernel.Thread(ctx))
-	if state == caller.Killed {
-		h.abandon()
-		return h.n.errno(killedWriter(err))
-	}
-	if state == caller.Hidden || state == caller.LastClose && onlyEmptied {
+	switch state {
+	case caller.Killed:
+		return h.abandon(h.n.errno(killedWriter(err)))
+	case caller.Hidden:
 		h.n.m.releases.Expect(&h.release, h.n.of.topic)
+	case caller.LastClose:
+		return h.finish(ctx)
+	case caller.StillOpen: // a later close ends the text
 	}
-	if state != caller.LastClose {
-		return 0
-	}
-	if !onlyEmptied {
-		return h.apply(ctx)
-	}
-	_, err = h.n.m.checkOmissions(ctx, h.n.of.topic, nil) // Release applies it, but can't return an error
-	h.tried = err != nil
-	return h.n.errno(err)
+	return 0
 }
 
-// apply changes the topic's configuration to what was written. The caller must hold mu.
+// finish applies what was written, and then fails if keys were left out. The caller must hold mu.
+func (h *configHandle) finish(ctx context.Context) syscall.Errno {
+	if errno := h.apply(ctx); errno != 0 || !h.rewritten {
+		return errno
+	}
+	h.rewritten = false
+	return h.n.errno(useText(ctx, h.text, h.n.checkNoneLeftOut))
+}
+
+// apply changes the keys that were written. The caller must hold mu.
 func (h *configHandle) apply(ctx context.Context) syscall.Errno {
 	if !h.changed {
 		return 0
 	}
 	h.changed = false
-	return h.n.errno(h.use(ctx, h.text, h.n.configure))
+	err := useText(ctx, h.text, h.n.configure)
+	if err != nil {
+		h.rewritten = false // no close may say that the text applies
+	}
+	return h.n.errno(err)
 }
 
 // Fsync applies what was written. The result is durable.
@@ -284,24 +311,23 @@ func (h *configHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	return h.apply(ctx)
 }
 
-// Release applies what no Flush has applied. If the file was truncated and nothing was written,
-// the new configuration is empty. Flush can't decide that, because a shell closes a copy of its
-// descriptor before it writes.
+// Release does what no Flush has done.
 func (h *configHandle) Release(ctx context.Context) syscall.Errno {
 	h.release.Begin()
 	defer h.n.m.releases.End(&h.release)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer h.memory.release()
-	if !h.emptied || h.tried {
-		return h.apply(ctx)
-	}
-	return h.n.errno(h.n.configure(ctx, config.Change{Replace: true}))
+	return h.finish(ctx)
 }
 
-// abandon makes sure that nothing of this open file is applied. The caller must hold mu.
-func (h *configHandle) abandon() {
-	h.refused = true
+// abandon makes sure that nothing more of this open file is applied, and returns the errno. The caller must hold mu.
+func (h *configHandle) abandon(errno syscall.Errno) syscall.Errno {
+	h.refused = errno
+	if errno == syscall.EINTR || errno == syscall.EAGAIN { // programs would repeat the write for ever
+		h.refused = syscall.EINVAL
+	}
 	h.changed = false
-	h.tried = true
+	h.rewritten = false
+	return errno
 }

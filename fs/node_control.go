@@ -13,7 +13,6 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
-	"klogfs/logstore/config"
 )
 
 // The files with which commands make a mount do something.
@@ -24,13 +23,20 @@ var idControl = inode(syscall.S_IFREG, 0, kindControl, 0)
 // result is in status.json.
 func (n *rootNode) enterControl(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	read := func(context.Context) (content, error) { return content{[]byte(tree.Passes), n.m.started}, nil }
-	run := func(ctx context.Context, pass string) error {
+	check := func(ctx context.Context, pass string) error {
 		if err := n.m.awaitClosed(ctx, kernel.AllTopics); err != nil {
+			return err
+		}
+		return kernel.UntilTerminated(ctx, func(ctx context.Context) error { return n.m.checkPass(ctx, pass) })
+	}
+	run := func(ctx context.Context, pass string) error {
+		if err := check(ctx, pass); err != nil {
 			return err
 		}
 		return kernel.UntilTerminated(ctx, func(ctx context.Context) error { return n.m.can.Keeper.RunPass(ctx, pass) })
 	}
 	f := newCommandNode(n.m, "run", run)
+	f.check = check
 	f.maxLine = 128 << 10 // topics may follow the command
 	return n.enterSmallFile(ctx, idControl, read, f, out)
 }
@@ -65,7 +71,7 @@ func (n *rootNode) enterTopicRequest(ctx context.Context, out *fuse.EntryOut) (*
 		case r.Grow != "":
 			err = n.m.can.GrowTopic(ctx, r.Grow, r.Partitions)
 		case r.Check != "":
-			err = n.m.store.CheckConfig(ctx, r.Check, config.Change{Values: r.Config, Replace: r.Replace})
+			err = n.m.checkConfig(ctx, r.Check, r.Config)
 		default:
 			err = n.m.store.CreateTopic(ctx, r.Create, r.Partitions, r.Config)
 		}

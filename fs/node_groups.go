@@ -24,7 +24,6 @@ type groupsNode struct{ dirNode }
 // which tools look up everywhere (.git), and the names of files in a partition's directory, so
 // that cat */values works.
 func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	defer n.m.guard.hold(ctx)()
 	group, ok := tree.Unescape(name)
 	if !ok {
 		n.m.refused(n.pathOf(name), errors.New("not the name of a group; write % as %25, and encode nothing else but / and control characters"))
@@ -82,13 +81,13 @@ func (n *groupsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	if !ok {
 		return syscall.ENOENT
 	}
-	return n.deleteOffsets(ctx, group)
+	return n.deleteOffsets(ctx, name, group)
 }
 
 // deleteOffsets deletes the offsets that a group committed for some partitions, or for all if none is
-// given. It does nothing if there are none.
-func (n *dirNode) deleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) syscall.Errno {
-	if errno := n.checkGuard(ctx); errno != 0 {
+// given. It does nothing if there are none. name is the entry that the caller removes.
+func (n *dirNode) deleteOffsets(ctx context.Context, name, group string, partitions ...logstore.TopicPartition) syscall.Errno {
+	if errno := n.checkRemoval(name, "committed offsets"); errno != 0 {
 		return errno
 	}
 	if errno := n.awaitGroups(ctx); errno != 0 {
@@ -125,7 +124,6 @@ type groupNode struct {
 // Lookup finds a partition that the group has committed an offset for. In a writable store it
 // finds any partition that exists.
 func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	defer n.m.guard.hold(ctx)()
 	if name == tree.OffsetsFile {
 		return n.enterQuery(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, name), n.openOffsets, out)
 	}
@@ -189,5 +187,5 @@ func (n *groupNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	if err != nil {
 		return syscall.ENOENT
 	}
-	return n.deleteOffsets(ctx, n.group, tp)
+	return n.deleteOffsets(ctx, name, n.group, tp)
 }

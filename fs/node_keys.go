@@ -116,6 +116,9 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	if n.m.admitGuest(ctx, f.id, flags) {
 		f.guest = n.m.guestOf(ctx, f.id)
 	}
+	if flags&syscall.O_EXCL != 0 {
+		n.m.creators.Set(f.id, kernel.Thread(ctx).Instance())
+	}
 	n.m.writing.CheckKeys(ctx, n.log, path.Dir(f.path))
 	f.attr(&out.Attr)
 	made := n.NewInode(ctx, f, n.m.nodes.unique(f.id))
@@ -133,13 +136,16 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	case !ok:
 		return syscall.ENOENT
 	}
-	if errno := n.checkGuard(ctx); errno != 0 {
-		return errno
+	f := n.file(ctx, name, []byte(key))
+	if !f.isTemporary(ctx) {
+		if errno := n.checkRemoval(name, "a key"); errno != 0 {
+			return errno
+		}
 	}
 	if errno := n.await(ctx); errno != 0 {
 		return errno
 	}
-	f := n.file(ctx, name, []byte(key))
+	n.m.creators.Remove(f.id)
 	written := n.m.writing.Unlink(ctx, f.id)
 	err := n.log.DeleteKey([]byte(key))
 	if written && errors.Is(err, logstore.ErrNoRecord) {
@@ -232,6 +238,13 @@ func (n *keyNode) version(ctx context.Context, written bool) gofs.StableAttr {
 		return n.m.nodes.id(ctx, id)
 	}
 	return n.m.nodes.id(ctx, id, uint64(n.r.p.ID()), uint64(n.r.r.Offset()))
+}
+
+// isTemporary reports whether the caller's process has created the file with O_EXCL, as vim, sed -i and rsync create their
+// temporary files. The process may remove such a file in any mount, or each edit would leave keys behind.
+func (n *keyNode) isTemporary(ctx context.Context) bool {
+	creator := n.m.creators.Get(n.id)
+	return creator != "" && creator == kernel.Thread(ctx).Instance()
 }
 
 // record returns the newest record of the key as a file.
@@ -331,6 +344,9 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 	if errno := n.m.nodes.write(ctx, n.StableAttr(), flags); errno != 0 {
 		n.m.admitGuest(ctx, n.id, flags) // the kernel looks up the name again only once
 		return nil, 0, errno
+	}
+	if !n.isTemporary(ctx) { // the creator must not delete what another process writes
+		n.m.creators.Remove(n.id)
 	}
 	n.m.writing.CheckKeys(ctx, n.log, path.Dir(n.path))
 	return n.writeNode.Open(ctx, flags)

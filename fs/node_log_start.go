@@ -25,11 +25,18 @@ func (n *partitionNode) enterLogStart(ctx context.Context, id gofs.StableAttr, o
 		if err := n.m.refresh(ctx, n.p); err != nil {
 			return err
 		}
+		if !n.m.opts.AllowDelete {
+			return checkKeepsRecords(ctx, n.p, before)
+		}
 		_, err = n.p.DeleteRecords(ctx, before)
 		return err
 	}
 	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-		return n.enterSmallFile(ctx, id, read, newCommandNode(n.m, "delete records", remove), out)
+		f := newCommandNode(n.m, "delete records", remove)
+		if !n.m.opts.AllowDelete {
+			f.check = remove // which only checks then
+		}
+		return n.enterSmallFile(ctx, id, read, f, out)
 	})
 }
 

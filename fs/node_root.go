@@ -2,9 +2,7 @@ package fs
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -137,30 +135,15 @@ func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.E
 
 // Rmdir deletes a partition, if the mount allows it.
 func (n *rootNode) Rmdir(ctx context.Context, name string) syscall.Errno {
-	if name == tree.GroupsDir {
-		return n.refuseToRemoveParent(ctx, name)
-	}
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
-		return n.refuseRemoval(ctx, errProtected) // topics, raw
+		return n.refuseRemoval(name, errProtected) // topics, groups, raw
 	}
 	if _, errno := n.m.partition(ctx, name); errno != 0 {
 		return errno
 	}
-	return n.m.deletion(ctx, name, func() error { return n.m.store.DeletePartition(ctx, tp) })
-}
-
-// deletion calls remove, which deletes some partitions of a topic, if the mount allows deletions.
-func (m *Mount) deletion(ctx context.Context, name string, remove func() error) syscall.Errno {
-	if !m.store.Writable() {
-		return syscall.EROFS
+	if errno := n.checkRemoval(name, "a partition"); errno != 0 {
+		return errno
 	}
-	if !m.opts.AllowDelete {
-		const refusal = "rmdir refused: mount with --allow-delete to delete topics and partitions"
-		m.guard.note(ctx)
-		m.log.Warn(refusal, slog.String("name", name))
-		m.refused(name, errors.New(refusal))
-		return syscall.EPERM
-	}
-	return m.errno("rmdir", name, remove())
+	return n.m.errno("rmdir", name, n.m.store.DeletePartition(ctx, tp))
 }

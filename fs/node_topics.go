@@ -77,7 +77,10 @@ func (n *topicsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	if _, err := n.m.store.Topic(ctx, name); err != nil {
 		return n.m.errno("rmdir", name, err)
 	}
-	return n.m.deletion(ctx, name, func() error { return n.m.store.DeleteTopic(ctx, name) })
+	if errno := n.checkRemoval(name, "a topic"); errno != 0 {
+		return errno
+	}
+	return n.m.errno("rmdir", name, n.m.store.DeleteTopic(ctx, name))
 }
 
 // topicNode is the directory of a topic: its configuration, its files, and links to its partitions.
@@ -175,11 +178,6 @@ func (n *topicNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno)
 		}
 	}
 	return listEntries(entries...)
-}
-
-// Rmdir refuses.
-func (n *topicNode) Rmdir(ctx context.Context, name string) syscall.Errno {
-	return n.refuseToRemoveParent(ctx, name) // keys is the only directory
 }
 
 // status returns status.json of the topic.

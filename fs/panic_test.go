@@ -27,7 +27,7 @@ type panickingLog struct {
 func (*panickingLog) Enabled(context.Context, slog.Level) bool { return true }
 
 func (h *panickingLog) Handle(_ context.Context, r slog.Record) error {
-	if strings.HasPrefix(r.Message, "rmdir refused") {
+	if strings.HasPrefix(r.Message, "removal refused") {
 		panic("a bug")
 	}
 	if strings.Contains(r.Message, "bug in klogfs") {

@@ -15,6 +15,8 @@ const (
 	logDirs
 	// inotify is for commands that may wait for events.
 	inotify
+	// deletes is for commands that need --allow-delete.
+	deletes
 )
 
 // readmeExamples are the commands in the README of a mount, if they work there.
@@ -50,11 +52,11 @@ var readmeExamples = []struct {
 	{reads, `cat groups/<group>/orders-0/lag         see how many records the group is behind`},
 	{writes, `echo 5 > groups/<group>/orders-0/offset  set the next offset that the group reads`},
 	{logDirs, `rsync -a --delete raw/ /backup/         make a backup; repeat until klogfs check passes it`},
-	{writes, `echo 100 > orders-0/log-start-offset    delete the records before offset 100`},
+	{writes | deletes, `echo 100 > orders-0/log-start-offset    delete the records before offset 100`},
 	{writes, `echo retention.ms=3600000 >> topics/orders/config  keep records for an hour`},
 	{reads, `tail errors                             see why a command was refused, and what to do`},
 	{reads, `cat orders-0/status.json                see offsets, sizes and problems`},
-	{writes | logDirs, `echo clean > control                    apply retention now`},
+	{writes | deletes | logDirs, `echo clean > control                    apply retention now`},
 	{reads, `cat metrics                             see the metrics for Prometheus`},
 	{logDirs, `klogfs warm --sizes --mount .           measure all files, so that ls shows exact sizes`},
 }
@@ -101,6 +103,11 @@ func (m *Mount) readme(context.Context) (content, error) {
 		has |= writes
 	} else {
 		b.WriteString("It is read-only.\n")
+	}
+	if m.opts.AllowDelete {
+		has |= deletes
+	} else if m.store.Writable() {
+		b.WriteString("It has no --allow-delete, so it refuses whatever would delete records, keys, offsets or topics.\n")
 	}
 	b.WriteString("\n")
 	for _, e := range readmeExamples {

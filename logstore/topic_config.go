@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"strings"
 
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -86,18 +85,40 @@ func (s *Store) AlterTopicConfig(name string, changes map[string]string) error {
 	if err := config.ValidateTopicChanges(changes); err != nil {
 		return err
 	}
-	return s.alterTopic(name, changes, func(old map[string]string) map[string]string {
-		settings := map[string]string{}
-		maps.Copy(settings, old)
-		for key, value := range changes {
-			if value == "" {
-				delete(settings, key)
-			} else {
-				settings[key] = strings.TrimSpace(value)
-			}
-		}
-		return settings
-	})
+	return s.alterTopic(name, changes, func(old map[string]string) map[string]string { return config.WithChanges(old, changes) })
+}
+
+// PreviewTopic tells what AlterTopic would do with valid settings, or returns ErrUnknownTopic.
+func (s *Store) PreviewTopic(name string, settings map[string]string) (config.Preview, error) {
+	return s.preview(name, settings, func(map[string]string) map[string]string { return maps.Clone(settings) })
+}
+
+// PreviewTopicConfig is like PreviewTopic, for AlterTopicConfig.
+func (s *Store) PreviewTopicConfig(name string, changes map[string]string) (config.Preview, error) {
+	return s.preview(name, changes, func(old map[string]string) map[string]string { return config.WithChanges(old, changes) })
+}
+
+func (s *Store) preview(name string, named map[string]string, change func(map[string]string) map[string]string) (config.Preview, error) {
+	old, ok := s.catalog.topic(name)
+	if !ok {
+		return config.Preview{}, fmt.Errorf("%s: %w", name, ErrUnknownTopic)
+	}
+	next := s.altered(old, named, change)
+	return config.Preview{
+		Defaults: s.TopicDefaults(), Old: maps.Clone(old.Config), New: next.Config,
+		Waits: old.CleanupWaits, EndsWait: old.CleanupWaits && !next.CleanupWaits,
+	}, nil
+}
+
+// altered returns the record of a topic as alterTopic writes it.
+func (s *Store) altered(record layout.Topic, named map[string]string, change func(map[string]string) map[string]string) layout.Topic {
+	old := record.Config
+	record.Config = change(old)
+	keepRememberedPolicy(&record, named, old)
+	if record.CleanupWaits && s.tightensCleanup(named, old, record.Config) {
+		record.CleanupWaits = false
+	}
+	return record
 }
 
 // alterTopic replaces a topic's own configuration with the result of change. named has the keys that the user has given.
@@ -107,24 +128,18 @@ func (s *Store) alterTopic(name string, named map[string]string, change func(map
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
-	record, ok := s.catalog.topic(name)
+	old, ok := s.catalog.topic(name)
 	if !ok {
 		return fmt.Errorf("%s: %w", name, ErrUnknownTopic)
 	}
-	old := record.Config
-	record.Config = change(old)
-	keepRememberedPolicy(&record, named, old)
-	endsWait := record.CleanupWaits && s.tightensCleanup(named, old, record.Config)
-	if endsWait {
-		record.CleanupWaits = false
-	}
+	record := s.altered(old, named, change)
 	if _, err := s.writeRecord(name, record); err != nil {
 		return err
 	}
 	s.configure(record.Config, s.catalog.partitionsOf(name)...)
 	s.catalog.afterChange.Call()
 	s.log.Info("topic configured", slog.String("topic", name), slog.Any("config", record.Config))
-	if endsWait {
+	if old.CleanupWaits && !record.CleanupWaits {
 		s.logEndOfWaits(name)
 	}
 	if record.CleanupWaits {

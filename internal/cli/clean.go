@@ -71,7 +71,8 @@ func cleanCommand() *cli.Command {
   klogfs clean data -c log.retention.hours=24
 
 Deletes the segments that exceed the retention time or size of their topic. STORE is a mount point, or all log
-directories of a store. With directories, also give the server properties that you mount them with.`)
+directories of a store. With directories, also give the server properties that you mount them with.
+A mount deletes records only if it was started with --allow-delete.`)
 }
 
 func compactCommand() *cli.Command {
@@ -80,7 +81,8 @@ func compactCommand() *cli.Command {
   klogfs compact data --json
 
 Keeps only the newest record of each key, in topics with cleanup.policy=compact. It leaves the active segment of each partition
-as it is. STORE is a mount point, or all log directories of a store.`)
+as it is. STORE is a mount point, or all log directories of a store.
+A mount removes records only if it was started with --allow-delete.`)
 }
 
 // passCommand returns the command that runs one of tree.Passes.

@@ -28,7 +28,7 @@ func deleteRecordsCommand() *cli.Command {
   klogfs delete-records data --topic logs --until now --json
 
 Deletes the records before a time, or below the offsets in a file of kafka-delete-records.sh. It doesn't ask, and the records
-can't be brought back. SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
+can't be brought back. SOURCE is kafka://HOST:PORT, log directories, or a mount point whose mount has --allow-delete.`,
 		OnUsageError: usageError,
 		Action:       deleteRecordsAction,
 		Flags: slices.Concat(group("Records",

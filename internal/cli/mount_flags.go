@@ -15,8 +15,7 @@ func mountFlags() []cli.Flag {
 	general := []cli.Flag{
 		boolFlag("daemon", "run in the background once the mount is ready"),
 		boolFlag("read-only", "never write to the log directories or the cluster"),
-		boolFlag("allow-delete", "allow rmdir of topics and partitions, a config that loses records by leaving a key out, and deletions by clients of --listen. "+
-			"Without it, writers can still delete records, keys and committed offsets"),
+		boolFlag("allow-delete", "let writers and clients delete topics, records, keys and committed offsets, also by a setting"),
 		boolFlag("allow-other", "let other users access the mount"),
 		&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "you", Usage: "give all files to `USER`"},
 		&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "yours", Usage: "give all files to `GROUP`"},

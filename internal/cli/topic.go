@@ -10,7 +10,6 @@ import (
 
 	"klogfs/internal/source"
 	"klogfs/logstore"
-	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
 
@@ -59,6 +58,7 @@ func topicAlterCommand() *cli.Command {
   klogfs topic alter data orders --partitions 6
 
 Changes a topic. After you add partitions, new records of a key may go to another partition than its older records.
+A mount takes a setting that would delete stored records only if it was started with --allow-delete.
 SOURCE is kafka://HOST:PORT, a mount point or log directories.`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "topic", Usage: "alter `TOPIC`, in place of the argument"},
@@ -204,20 +204,19 @@ func topicAlter(c *cli.Context, s source.Source) error {
 		return usage("topic alter needs --config, --delete-config or --partitions")
 	}
 	name := c.String("topic")
-	change := config.Change{Values: changes}
 	isSame := partitions == 0 && hasConfig(c, s, name, changes)
 	if partitions > 0 {
 		err = checkGrowth(c, s, name, partitions)
 	}
 	// A refusal of either part must come before the other is applied.
 	if partitions > 0 && len(changes) > 0 && err == nil {
-		err = s.CheckConfig(c.Context, name, change)
+		err = s.CheckConfig(c.Context, name, changes)
 	}
 	if partitions > 0 && err == nil {
 		err = s.GrowTopic(c.Context, name, partitions)
 	}
 	if len(changes) > 0 && err == nil {
-		err = s.Configure(c.Context, name, change)
+		err = s.Configure(c.Context, name, changes)
 	}
 	if err != nil {
 		return err

@@ -1,6 +1,9 @@
 package serve
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -9,7 +12,9 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
+	"klogfs/internal/source/cleanup"
 	"klogfs/logstore/config"
+	"klogfs/logstore/partition"
 )
 
 // topicToConfigure is like topicToChange, for a resource of any type.
@@ -25,6 +30,9 @@ func (c *conn) alterConfigs(req *kmsg.AlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	for _, want := range whileWanted(c, req.Resources) {
 		settings, err := c.planSettings(&want)
+		if err == nil {
+			err = c.checkRecordsStay(want.ResourceName, settings, c.writer.PreviewTopic)
+		}
 		if err == nil && !req.ValidateOnly {
 			err = c.writer.AlterTopic(want.ResourceName, settings)
 		}
@@ -58,6 +66,9 @@ func (c *conn) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest)
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for _, want := range whileWanted(c, req.Resources) {
 		changes, err := c.planChanges(&want)
+		if err == nil {
+			err = c.checkRecordsStay(want.ResourceName, changes, c.writer.PreviewTopicConfig)
+		}
 		if err == nil && !req.ValidateOnly {
 			err = c.writer.AlterTopicConfig(want.ResourceName, changes)
 		}
@@ -103,6 +114,32 @@ func (c *conn) planChanges(want *kmsg.IncrementalAlterConfigsRequestResource) (m
 		changes[key] = value
 	}
 	return changes, config.ValidateTopicChanges(changes)
+}
+
+// checkRecordsStay returns an error if new values for a topic would delete stored records, and clients can't delete anything.
+func (c *conn) checkRecordsStay(topic string, values map[string]string, preview func(string, map[string]string) (config.Preview, error)) error {
+	refused := c.mayDelete(kerr.PolicyViolation)
+	if refused == nil {
+		return nil
+	}
+	change, err := preview(topic, values)
+	if err != nil {
+		return err
+	}
+	store, _ := c.writer.Opened()
+	t, err := store.TopicLog(topic)
+	if err != nil {
+		return err
+	}
+	var logs []cleanup.Log
+	for _, p := range t.Partitions() {
+		logs = append(logs, func(context.Context) (partition.Status, error) { return p.Status(), nil })
+	}
+	err = cleanup.Check(c.ctx, cleanup.OfChange(change), logs)
+	if errors.Is(err, cleanup.ErrDeletes) {
+		return fmt.Errorf("%w; %w", err, refused)
+	}
+	return err
 }
 
 // applyChange changes one of the keys that are set for a topic. old is the value that applies so far.

@@ -7,7 +7,6 @@ import (
 	"klogfs/internal/base/metric"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
-	"klogfs/logstore/config"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/raw"
@@ -28,8 +27,6 @@ type Abilities struct {
 	Mirror func() *status.Status
 	// SetAside returns the content of tree.SetAsideFile.
 	SetAside func() ([]byte, error)
-	// TopicDefaults returns the values that apply to a topic without its own. log.retention.ms is empty if it is unknown.
-	TopicDefaults func(ctx context.Context, topic string) (config.Server, error)
 	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.
 	TopicEnds func(ctx context.Context, topic string) ([]tree.End, error)
 	// ListedSize can take the place of a text's Announce if the size is only shown, and would be an estimate anyway. It reports

@@ -28,6 +28,8 @@ type Store interface {
 	Partition(ctx context.Context, tp logstore.TopicPartition) (Partition, error)
 	// Partitions returns all partitions, sorted by topic and number.
 	Partitions(ctx context.Context) []Partition
+	// PreviewConfig tells what Configure would do with valid changes.
+	PreviewConfig(ctx context.Context, topic string, changes map[string]string) (config.Preview, error)
 	TopicStore
 	ConfigStore
 	GroupStore
@@ -54,10 +56,10 @@ type ConfigStore interface {
 	TopicConfig(ctx context.Context, topic string) (map[string]string, error)
 	// EffectiveConfig returns the value that applies for each key, nil if unknown.
 	EffectiveConfig(ctx context.Context, topic string) (map[string]config.Value, error)
-	// Configure changes a topic's configuration.
-	Configure(ctx context.Context, topic string, change config.Change) error
+	// Configure changes some keys of a topic's configuration. An empty value removes its key.
+	Configure(ctx context.Context, topic string, changes map[string]string) error
 	// CheckConfig returns the error that Configure would return, as far as that can be known.
-	CheckConfig(ctx context.Context, topic string, change config.Change) error
+	CheckConfig(ctx context.Context, topic string, changes map[string]string) error
 }
 
 // GroupStore holds the committed offsets of consumer groups.

@@ -55,6 +55,8 @@ type StoredWriter interface {
 	GrowTopic(name string, partitions int32) error
 	AlterTopic(name string, settings map[string]string) error
 	AlterTopicConfig(name string, changes map[string]string) error
+	PreviewTopic(name string, settings map[string]string) (config.Preview, error)
+	PreviewTopicConfig(name string, changes map[string]string) (config.Preview, error)
 	DeleteTopic(name string) error
 	DeleteOffsets(group string, partitions ...logstore.TopicPartition) error
 	Usage() []logstore.DirUsage

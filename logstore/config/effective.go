@@ -56,14 +56,12 @@ func Effective(server Server, topic map[string]string) map[string]Value {
 // ValidateTopicChanges checks changes to a topic's configuration. An empty value removes
 // the key. It returns ErrInvalidConfig for the first invalid key or value.
 func ValidateTopicChanges(changes map[string]string) error {
-	set := maps.Clone(changes)
-	maps.DeleteFunc(set, func(_, value string) bool { return value == "" })
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
 		if topicKeyCheck(key) == nil {
 			return unknownTopicKey(key)
 		}
 	}
-	return ValidateTopic(set)
+	return ValidateTopic(WithChanges(nil, changes))
 }
 
 // FromCluster returns the configuration for a copy of a cluster's topic. own has the keys that were set for the
@@ -84,17 +82,27 @@ func FromCluster(own, inherited map[string]string) map[string]string {
 	return settings
 }
 
-// Change is a change of the keys that are set for a topic.
-type Change struct {
-	Values map[string]string
-	// Replace removes all other keys. Without it, they stay, and an empty value removes a key.
-	Replace bool
+// WithChanges returns the keys that are set for a topic after some changes. An empty value removes its key, and a space
+// sets an empty value.
+func WithChanges(old, changes map[string]string) map[string]string {
+	settings := map[string]string{}
+	maps.Copy(settings, old)
+	for key, value := range changes {
+		if value == "" {
+			delete(settings, key)
+		} else {
+			settings[key] = strings.TrimSpace(value)
+		}
+	}
+	return settings
 }
 
-// Validate returns ErrInvalidConfig for the first invalid key or value.
-func (c Change) Validate() error {
-	if c.Replace {
-		return ValidateTopic(c.Values)
-	}
-	return ValidateTopicChanges(c.Values)
+// A Preview describes a change of a topic's configuration before it is made.
+type Preview struct {
+	// Defaults apply to the keys that the topic doesn't set. log.retention.ms is empty if it is unknown.
+	Defaults Server
+	// Old and New are the keys that are set for the topic before and after the change.
+	Old, New map[string]string
+	// Waits is set if the topic's retention and compaction wait, as in a copy of a store. EndsWait is set if the change ends that.
+	Waits, EndsWait bool
 }

@@ -27,12 +27,8 @@ func (id ID) Killed() error {
 // fatalSignal returns the signal in the wait status of a stat file. The flag PF_SIGNALED would not do: it is also set
 // for the other threads of a process that exits normally.
 func fatalSignal(stat string) syscall.Signal {
-	const afterName, waitStatus = 3, 52 // the numbers of the fields in proc_pid_stat(5)
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(fields) <= waitStatus-afterName {
-		return 0
-	}
-	number, err := strconv.ParseUint(fields[waitStatus-afterName], 10, 32)
+	const waitStatus = 52
+	number, err := strconv.ParseUint(statField(stat, waitStatus), 10, 32)
 	status := syscall.WaitStatus(number)
 	if err != nil || !status.Signaled() {
 		return 0

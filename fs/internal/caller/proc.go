@@ -50,6 +50,16 @@ func field(file, name string) string {
 	return strings.TrimSpace(value)
 }
 
+// statField returns a field of a stat file by its number in proc_pid_stat(5), or "" if it is missing. The number must be at least 3.
+func statField(stat string, number int) string {
+	const afterName = 3
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	if len(fields) <= number-afterName {
+		return ""
+	}
+	return fields[number-afterName]
+}
+
 // unlessGone returns an error from /proc, unless it says that the process has ended or the descriptor was closed.
 func unlessGone(err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {

@@ -43,13 +43,6 @@ func (r *Recent[K, V]) Remove(key K) {
 	delete(r.before, key)
 }
 
-// IsEmpty reports whether no key is remembered.
-func (r *Recent[K, V]) IsEmpty() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.now)+len(r.before) == 0
-}
-
 // Events remembers when events have last happened.
 type Events[E comparable] struct{ Recent[E, time.Time] }
 

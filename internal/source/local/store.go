@@ -74,7 +74,6 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
 	s.Can = source.Abilities{
 		Source: s, Describe: s.describe, Metrics: s.collect,
-		TopicDefaults: func(context.Context, string) (config.Server, error) { return store.TopicDefaults(), nil },
 		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
 		KnownEnd: knownEnd, PollEnds: s.pollEnds,
 		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
@@ -175,13 +174,14 @@ func (s *Store) EffectiveConfig(_ context.Context, topic string) (map[string]con
 	return s.Store.EffectiveConfig(topic)
 }
 
-func (s *Store) Configure(_ context.Context, topic string, change config.Change) error {
-	if change.Replace {
-		return s.AlterTopic(topic, change.Values)
-	}
-	return s.AlterTopicConfig(topic, change.Values)
+func (s *Store) Configure(_ context.Context, topic string, changes map[string]string) error {
+	return s.AlterTopicConfig(topic, changes)
 }
 
-func (s *Store) CheckConfig(_ context.Context, _ string, change config.Change) error {
-	return change.Validate()
+func (s *Store) CheckConfig(_ context.Context, _ string, changes map[string]string) error {
+	return config.ValidateTopicChanges(changes)
+}
+
+func (s *Store) PreviewConfig(_ context.Context, topic string, changes map[string]string) (config.Preview, error) {
+	return s.PreviewTopicConfig(topic, changes)
 }

@@ -70,6 +70,15 @@ func translate(err error, name string, own meanings) error {
 	return err
 }
 
+// translateDeletion is like translate, for the error of a deletion.
+func (m *Mount) translateDeletion(err error, name string, own meanings) error {
+	if errors.Is(err, syscall.EPERM) && !m.status.AllowDelete {
+		const reason = "%s: the mount %s deletes nothing: mount it again with --allow-delete, or give its source instead"
+		return &refusal{fmt.Sprintf(reason, name, m.name), err}
+	}
+	return translate(err, name, own)
+}
+
 var repeatCount = lazy.Regexp(` \(\d+ times\)$`)
 
 // writeWithReason writes a text. An errno says little, so if the mount refuses the text, the error has its reason.

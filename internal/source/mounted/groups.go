@@ -167,5 +167,5 @@ func (m *Mount) DeleteOffsets(ctx context.Context, group string, partitions ...l
 	for i := 0; i < len(partitions) && err == nil; i++ {
 		err = m.change(os.Remove, dir, partitions[i].String(), offsetFile)
 	}
-	return translate(err, strconv.Quote(group), meanings{syscall.ENOENT: logstore.ErrUnknownGroup})
+	return m.translateDeletion(err, strconv.Quote(group), meanings{syscall.ENOENT: logstore.ErrUnknownGroup})
 }

@@ -76,7 +76,7 @@ func (d partitionDir) OffsetForTime(_ context.Context, ms int64) (int64, error) 
 // DeleteRecords implements source.Log.
 func (d partitionDir) DeleteRecords(_ context.Context, before int64) (int64, error) {
 	if err := d.m.write(fmt.Sprintln(before), os.O_WRONLY, d.tp.String(), tree.LogStartFile); err != nil {
-		return 0, translate(err, d.tp.String(), meanings{
+		return 0, d.m.translateDeletion(err, d.tp.String(), meanings{
 			syscall.EINVAL: fmt.Errorf("%w: the log ends before offset %d", logstore.ErrOffsetOutOfRange, before),
 			syscall.EPERM:  logstore.ErrNotDeletable,
 		})

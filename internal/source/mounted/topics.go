@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -83,17 +82,17 @@ func (m *Mount) EffectiveConfig(_ context.Context, name string) (map[string]conf
 
 var configMeanings = meanings{syscall.EINVAL: logstore.ErrInvalidConfig}
 
-// validate returns the reason if a change is invalid. A cluster may know more keys and values than klogfs.
-func (m *Mount) validate(change config.Change) error {
+// validate returns the reason if a check refuses some settings. A cluster may know more keys and values than klogfs.
+func (m *Mount) validate(check func(map[string]string) error, settings map[string]string) error {
 	if m.isCluster() {
 		return nil
 	}
-	return change.Validate()
+	return check(settings)
 }
 
 // CreateTopic implements source.TopicAdmin.
 func (m *Mount) CreateTopic(ctx context.Context, name string, partitions int32, settings map[string]string) error {
-	if err := cmp.Or(layout.ValidateNewTopic(name), m.validate(config.Change{Values: settings, Replace: true})); err != nil {
+	if err := cmp.Or(layout.ValidateNewTopic(name), m.validate(config.ValidateTopic, settings)); err != nil {
 		return err
 	}
 	if m.takes("create") {
@@ -104,7 +103,7 @@ func (m *Mount) CreateTopic(ctx context.Context, name string, partitions int32, 
 		err = translate(m.change(mkdir, tree.TopicsDir, name), name, nil)
 	}
 	if err == nil && len(settings) > 0 {
-		err = m.Configure(ctx, name, config.Change{Values: settings})
+		err = m.Configure(ctx, name, settings)
 	}
 	return err
 }
@@ -148,27 +147,23 @@ func (m *Mount) addPartitions(topic string, has, count int32) error {
 func mkdir(path string) error { return os.Mkdir(path, 0o755) }
 
 // Configure implements source.ConfigStore.
-func (m *Mount) Configure(_ context.Context, name string, change config.Change) error {
-	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(change)); err != nil {
+func (m *Mount) Configure(_ context.Context, name string, changes map[string]string) error {
+	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil {
 		return err
 	}
 	var text strings.Builder
-	for _, key := range slices.Sorted(maps.Keys(change.Values)) {
-		text.WriteString(key + "=" + change.Values[key] + "\n")
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		text.WriteString(key + "=" + changes[key] + "\n")
 	}
-	flags := os.O_APPEND
-	if change.Replace {
-		flags = os.O_TRUNC
-	}
-	return m.writeWithReason(name, text.String(), flags, filepath.Join(tree.TopicsDir, name, tree.ConfigFile), configMeanings)
+	return m.writeWithReason(name, text.String(), os.O_APPEND, filepath.Join(tree.TopicsDir, name, tree.ConfigFile), configMeanings)
 }
 
 // CheckConfig implements source.ConfigStore.
-func (m *Mount) CheckConfig(_ context.Context, name string, change config.Change) error {
-	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(change)); err != nil || !m.isCluster() || !m.takes("check") {
+func (m *Mount) CheckConfig(_ context.Context, name string, changes map[string]string) error {
+	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil || !m.takes("check") {
 		return err
 	}
-	return m.request(name, tree.TopicRequest{Check: name, Config: change.Values, Replace: change.Replace})
+	return m.request(name, tree.TopicRequest{Check: name, Config: changes})
 }
 
 // DeleteTopic implements source.TopicAdmin.
@@ -177,9 +172,5 @@ func (m *Mount) DeleteTopic(_ context.Context, name string) error {
 		return err
 	}
 	err := m.change(os.Remove, tree.TopicsDir, name)
-	if errors.Is(err, syscall.EPERM) {
-		const reason = "the mount %s doesn't delete topics: mount it again with --allow-delete, or give its source instead"
-		return &refusal{fmt.Sprintf(reason, m.name), err}
-	}
-	return translate(err, name, nil)
+	return m.translateDeletion(err, name, nil)
 }

@@ -125,12 +125,18 @@ func (s *Store) EffectiveConfig(ctx context.Context, name string) (map[string]co
 	return all, err
 }
 
-// topicDefaults returns the broker's values that apply to the keys that the topic doesn't set, as far as klogfs knows these.
-func (s *Store) topicDefaults(ctx context.Context, name string) (config.Server, error) {
+// PreviewConfig tells what Configure would do.
+func (s *Store) PreviewConfig(ctx context.Context, name string, changes map[string]string) (config.Preview, error) {
 	c, err := s.configOf(ctx, name)
 	if err != nil {
-		return nil, err
+		return config.Preview{}, err
 	}
+	defaults, err := s.topicDefaults(ctx, c)
+	return config.Preview{Defaults: defaults, Old: c.Own, New: config.WithChanges(c.Own, changes)}, err
+}
+
+// topicDefaults returns the broker's values that apply to the keys that the topic doesn't set, as far as klogfs knows these.
+func (s *Store) topicDefaults(ctx context.Context, c cluster.TopicConfig) (_ config.Server, err error) {
 	defaults := config.Server{}
 	addValid(defaults, c.Broker)
 	for key, value := range c.Inherited {
@@ -172,16 +178,16 @@ func addValid(to config.Server, values map[string]string) {
 }
 
 // Configure changes a topic's configuration.
-func (s *Store) Configure(ctx context.Context, name string, change config.Change) error {
+func (s *Store) Configure(ctx context.Context, name string, changes map[string]string) error {
 	t, err := s.topic(ctx, name)
 	if err != nil {
 		return err
 	}
-	values, err := t.alter(ctx, change, false)
+	values, err := t.alter(ctx, changes, false)
 	if err != nil {
 		return err
 	}
-	t.s.opts.Log.Info("topic configured", slog.String("topic", t.name), slog.Any("config", change.Values))
+	t.s.opts.Log.Info("topic configured", slog.String("topic", t.name), slog.Any("config", changes))
 	t.s.settle(ctx, func(ctx context.Context, b cluster.Broker) bool {
 		c, err := t.s.client.TopicConfig(ctx, b, t.name)
 		return err == nil && !hasValues(c.Own, values)
@@ -191,17 +197,17 @@ func (s *Store) Configure(ctx context.Context, name string, change config.Change
 }
 
 // CheckConfig returns the error that Configure would return. It changes nothing.
-func (s *Store) CheckConfig(ctx context.Context, name string, change config.Change) error {
+func (s *Store) CheckConfig(ctx context.Context, name string, changes map[string]string) error {
 	t, err := s.topic(ctx, name)
 	if err != nil {
 		return err
 	}
-	_, err = t.alter(ctx, change, true)
+	_, err = t.alter(ctx, changes, true)
 	return err
 }
 
 // alter sends a change to the cluster. It returns the new values, with nil for keys that were removed.
-func (t *Topic) alter(ctx context.Context, change config.Change, onlyCheck bool) (map[string]*string, error) {
+func (t *Topic) alter(ctx context.Context, changes map[string]string, onlyCheck bool) (map[string]*string, error) {
 	if err := t.s.checkWritable(); err != nil {
 		return nil, err
 	}
@@ -209,18 +215,9 @@ func (t *Topic) alter(ctx context.Context, change config.Change, onlyCheck bool)
 		return nil, err
 	}
 	values := map[string]*string{}
-	if change.Replace {
-		old, err := t.readConfig(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for key := range old.Own {
-			values[key] = nil
-		}
-	}
-	for key, value := range change.Values {
+	for key, value := range changes {
 		values[key] = nil
-		if value != "" || change.Replace {
+		if value != "" {
 			values[key] = &value
 		}
 	}

@@ -58,8 +58,6 @@ type TopicRequest struct {
 	Check      string            `json:"check,omitzero"`
 	Partitions int32             `json:"partitions"`
 	Config     map[string]string `json:"config,omitempty"`
-	// Replace is for Check: Config is the whole configuration.
-	Replace bool `json:"replace,omitzero"`
 }
 
 // TopicRequests lists the requests that a mount takes. It may have been running since before an upgrade.

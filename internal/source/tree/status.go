@@ -20,6 +20,8 @@ type Status struct {
 	LogDirs  []string  `json:"logDirs"`
 	Writable bool      `json:"writable"`
 	Started  time.Time `json:"started"`
+	// AllowDelete is set if the mount has --allow-delete.
+	AllowDelete bool `json:"allowDelete,omitzero"`
 	// Stopped is set if no process writes to the log directories, so that their open transactions count as aborted.
 	Stopped bool `json:"stopped,omitzero"`
 	// Isolation and OnCorrupt are the mount's flags with these names.

@@ -176,7 +176,7 @@ func TestTerm(t *testing.T) {
 
 func startMount(t testing.TB, store, point string) *exec.Cmd {
 	t.Helper()
-	return startCommand(t, exec.Command("klogfs", "mount", "--create", "-c", "log.segment.bytes=200000", store, point), point)
+	return startCommand(t, exec.Command("klogfs", "mount", "--create", "--allow-delete", "-c", "log.segment.bytes=200000", store, point), point)
 }
 
 // startLimited is like startMount, but the daemon can only have 256 file descriptors.

@@ -55,7 +55,7 @@ func TestOtherUsers(t *testing.T) {
 		{"--allow-other --umask 004", stranger, "cp -p /etc/passwd topics/w/keys/k && cat topics/w/keys/k", "Permission denied"},
 		{"--allow-other --umask 0", stranger, "echo 1 > groups/i/u-0/offset && rm -r groups/i && echo 1 > u-0/log-start-offset && echo clean > control", ""},
 	} {
-		daemon := startCommand(t, exec.Command("bash", "-c", "exec klogfs mount --create --uid 4001 --gid 4100 "+c.flags+` "$@"`, "bash", store, point), point)
+		daemon := startCommand(t, exec.Command("bash", "-c", "exec klogfs mount --create --allow-delete --uid 4001 --gid 4100 "+c.flags+` "$@"`, "bash", store, point), point)
 		mustRun(t, point, "[ -e u-0 ] || mkdir topics/u")
 		cmd := exec.Command("bash", "-c", "cd "+point+" && "+c.line)
 		cmd.Dir = "/"
@@ -149,6 +149,6 @@ for walk in mnt/topics/users "mnt/users-0 mnt/groups" mnt; do
 	! member rm -rf $walk || exit 1
 done
 [ "$(cat mnt/topics/users/keys/anna mnt/groups/billing/users-0/offset | xargs)" = "1 1" ]
-member rm mnt/topics/users/keys/anna mnt/groups/billing/users-0/offset
+grep -e --allow-delete mnt/errors
 [ "$(stat -c %a mnt/raw mnt/raw/users-0 | xargs)" = "750 750" ]`)
 }

@@ -34,7 +34,7 @@ func testTopics(s *site) {
 func testConfig(s *site) {
 	type values = map[string]string
 	s.create(1)
-	valid, invalid := config.Change{Values: values{"flush.ms": "7"}}, config.Change{Values: values{"flush.ms": "7", "segment.ms": "soon"}}
+	valid, invalid := values{"flush.ms": "7"}, values{"flush.ms": "7", "segment.ms": "soon"}
 	s.must(s.CheckConfig(s.ctx, s.topic, valid))
 	s.fails(s.CheckConfig(s.ctx, s.topic, invalid), logstore.ErrInvalidConfig)
 	s.fails(s.Configure(s.ctx, s.topic, invalid), logstore.ErrInvalidConfig)
@@ -46,16 +46,14 @@ func testConfig(s *site) {
 	is(s, config.Value{Value: "7", Source: config.SourceTopic})(all["flush.ms"], err)
 	is(s, config.Value{Value: "delete", Source: config.SourceDefault})(all["cleanup.policy"], err)
 
-	s.must(s.Configure(s.ctx, s.topic, config.Change{Values: values{"flush.ms": ""}}))
+	s.must(s.Configure(s.ctx, s.topic, values{"flush.ms": ""}))
 	is(s, values{"retention.ms": "-1"})(s.TopicConfig(s.ctx, s.topic))
-	s.must(s.Configure(s.ctx, s.topic, config.Change{Values: valid.Values, Replace: true}))
-	is(s, valid.Values)(s.TopicConfig(s.ctx, s.topic))
 }
 
 func testUnknownTopic(s *site) {
 	s.create(1)
 	s.fails(errorOf(s.Log(s.ctx, s.tp(1))), logstore.ErrUnknownTopic)
-	change := config.Change{Values: map[string]string{"flush.ms": "7"}}
+	change := map[string]string{"flush.ms": "7"}
 	for i, name := range []string{s.topic + "-missing", "..", "../" + s.topic} {
 		tp := logstore.TopicPartition{Topic: name}
 		for call, err := range map[string]error{
@@ -113,7 +111,7 @@ func testReadOnly(s *site) {
 	for call, err := range map[string]error{
 		"CreateTopic":   s.CreateTopic(s.ctx, s.topic+"-new", 1, nil),
 		"GrowTopic":     s.GrowTopic(s.ctx, s.topic, 2),
-		"Configure":     s.Configure(s.ctx, s.topic, config.Change{Values: map[string]string{"flush.ms": "7"}}),
+		"Configure":     s.Configure(s.ctx, s.topic, map[string]string{"flush.ms": "7"}),
 		"DeleteRecords": errorOf(s.log(0).DeleteRecords(s.ctx, 1)),
 		"CommitOffsets": s.CommitOffsets(s.ctx, s.topic, offsets{s.tp(0): 0}),
 		"DeleteOffsets": s.DeleteOffsets(s.ctx, s.topic),

@@ -10,7 +10,6 @@ import (
 	"klogfs/internal/source/activity"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
-	"klogfs/logstore/config"
 )
 
 func testLog(s *site) {
@@ -33,7 +32,7 @@ func testLog(s *site) {
 	is[int64](s, 2)(log.OffsetForTime(s.ctx, at(10)))
 	is[int64](s, 4)(log.DeleteRecords(s.ctx, -1))
 
-	s.must(s.Configure(s.ctx, s.topic, config.Change{Values: map[string]string{"cleanup.policy": "compact"}}))
+	s.must(s.Configure(s.ctx, s.topic, map[string]string{"cleanup.policy": "compact"}))
 	s.fails(errorOf(log.DeleteRecords(s.ctx, 4)), logstore.ErrNotDeletable)
 }
 
