@@ -35,7 +35,7 @@ func serveFlags() []cli.Flag {
 		boolFlag("create", "create a store if LOGDIR is missing or empty"),
 		&cli.StringSliceFlag{Name: "topic", Usage: "`NAME[:PARTITIONS][:KEY=VALUE]...`: create this topic if it is missing, as in orders:3"},
 		boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
-		boolFlag("allow-delete", "let clients delete topics, records and groups"),
+		boolFlag("allow-delete", "let clients delete topics, records and groups, also by a setting"),
 		boolFlag("daemon", "print the address, and run in the background"),
 		&cli.StringFlag{Name: "pid-file", Usage: "keep the process ID in `FILE`"},
 	}

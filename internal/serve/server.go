@@ -33,7 +33,7 @@ type Options struct {
 	// TLS is nil without encryption, and Users without a login.
 	TLS   *tls.Config
 	Users *sasl.Users
-	// AllowDelete lets clients delete topics, records and groups.
+	// AllowDelete lets clients delete topics, records and groups, also by a setting.
 	AllowDelete bool
 	// AnyReplicationFactor takes a replication factor above 1 as 1, for applications that have one built in.
 	AnyReplicationFactor bool
