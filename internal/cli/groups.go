@@ -24,7 +24,7 @@ func groupsCommand() *cli.Command {
   klogfs groups data --reset-offsets --group billing --topic orders --since 1h --execute
 
 Shows and changes the offsets of consumer groups, with the flags of kafka-consumer-groups.sh. Choose one action, as list or --list. A reset
-changes nothing without --execute. Only a cluster shows members and states.
+changes nothing without --execute. Only a cluster shows members and states. A mount deletes only if it has --allow-delete.
 SOURCE is kafka://HOST:PORT, a mount point, log directories or a bucket.`,
 		OnUsageError: usageError,
 		Action:       groupsAction,
