@@ -35,7 +35,7 @@ type Options struct {
 	Users *sasl.Users
 	// OwnerOnly admits only the clients that run as this process's user or as root. All listeners must be on loopback addresses.
 	OwnerOnly bool
-	// AllowDelete lets clients delete topics, records and groups.
+	// AllowDelete lets clients delete topics, records and groups, also by a setting.
 	AllowDelete bool
 	// AnyReplicationFactor takes a replication factor above 1 as 1, for applications that have one built in.
 	AnyReplicationFactor bool
