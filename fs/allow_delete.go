@@ -64,22 +64,19 @@ func (m *Mount) checkConfig(ctx context.Context, topic string, changes map[strin
 	return m.checkLimits(ctx, topic, changes, cleanup.OfChange)
 }
 
-var passLimits = map[string]func(config.Preview) []cleanup.Limit{"clean": cleanup.OfRetention, "compact": cleanup.OfCompaction}
-
 // checkPass returns an error if a line of the file control would delete records that must stay.
 func (m *Mount) checkPass(ctx context.Context, command string) error {
-	name, patterns, _ := strings.Cut(command, " ")
-	limitsOf := passLimits[strings.ToLower(name)]
-	if m.opts.AllowDelete || limitsOf == nil { // the store refuses an unknown pass
+	if m.opts.AllowDelete {
 		return nil
 	}
+	_, patterns, _ := strings.Cut(command, " ")
 	selected := source.Topics(strings.Fields(patterns))
 	for _, p := range firstPartitions(m.store.Partitions(ctx)) {
 		topic := p.TopicPartition().Topic
 		if len(selected) > 0 && !selected.Has(topic) {
 			continue
 		}
-		if err := m.checkLimits(ctx, topic, nil, limitsOf); err != nil {
+		if err := m.checkLimits(ctx, topic, nil, cleanup.OfPass); err != nil {
 			return err
 		}
 	}

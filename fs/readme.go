@@ -56,7 +56,7 @@ var readmeExamples = []struct {
 	{writes, `echo retention.ms=3600000 >> topics/orders/config  keep records for an hour`},
 	{reads, `tail errors                             see why a command was refused, and what to do`},
 	{reads, `cat orders-0/status.json                see offsets, sizes and problems`},
-	{writes | deletes | logDirs, `echo clean > control                    apply retention now`},
+	{writes | logDirs, `echo clean > control                    apply retention now`},
 	{reads, `cat metrics                             see the metrics for Prometheus`},
 	{logDirs, `klogfs warm --sizes --mount .           measure all files, so that ls shows exact sizes`},
 }

@@ -71,8 +71,7 @@ func cleanCommand() *cli.Command {
   klogfs clean data -c log.retention.hours=24
 
 Deletes the segments that exceed the retention time or size of their topic. STORE is a mount point, or all log
-directories of a store. With directories, also give the server properties that you mount them with.
-A mount deletes records only if it was started with --allow-delete.`)
+directories of a store. With directories, also give the server properties that you mount them with.`)
 }
 
 func compactCommand() *cli.Command {
@@ -81,8 +80,7 @@ func compactCommand() *cli.Command {
   klogfs compact data --json
 
 Keeps only the newest record of each key, in topics with cleanup.policy=compact. It leaves the active segment of each partition
-as it is. STORE is a mount point, or all log directories of a store.
-A mount removes records only if it was started with --allow-delete.`)
+as it is. STORE is a mount point, or all log directories of a store.`)
 }
 
 // passCommand returns the command that runs one of tree.Passes.

@@ -48,26 +48,11 @@ func OfChange(p config.Preview) []Limit {
 	return limits
 }
 
-// OfRetention returns the limits that apply if the user starts retention for a topic.
-func OfRetention(p config.Preview) []Limit {
-	if p.Waits {
-		p.EndsWait = true
-		return OfChange(p)
-	}
-	return newRules(p.Defaults, p.New).retentionBeyond(keepAll)
-}
-
-// OfCompaction returns the limits that apply if the user starts compaction for a topic.
-func OfCompaction(p config.Preview) []Limit {
-	r := newRules(p.Defaults, p.New)
-	if !r.Compact {
-		return nil
-	}
-	limits := []Limit{byAge("compaction", r.MinCompactionLagMs)}
-	if p.Waits {
-		limits = append(limits, r.retentionBeyond(keepAll)...)
-	}
-	return limits
+// OfPass returns the limits that begin to apply if the user starts retention or compaction for a topic. Only a topic that waits,
+// as in a copy of a store, has any: the store applies the limits of other topics by itself.
+func OfPass(p config.Preview) []Limit {
+	p.EndsWait = p.Waits
+	return OfChange(p)
 }
 
 // rules is the part of a topic's configuration that decides which records stay.
