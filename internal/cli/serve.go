@@ -22,7 +22,7 @@ func serveCommand() *cli.Command {
 
 Clients can write to a store, which is a log directory of klogfs. A broker's directory or a backup is
 only read. COMMAND gets the address in KAFKA_BOOTSTRAP_SERVERS, and klogfs exits with its code.
-Without --users, every user of this machine can use all topics.`,
+Only your own user and root can connect, unless you give --users, --insecure or --temporary.`,
 		Flags:        serveFlags(),
 		OnUsageError: usageError,
 		Action:       serveAction,
@@ -35,7 +35,7 @@ func serveFlags() []cli.Flag {
 		boolFlag("create", "create a store if LOGDIR is missing or empty"),
 		&cli.StringSliceFlag{Name: "topic", Usage: "`NAME[:PARTITIONS][:KEY=VALUE]...`: create this topic if it is missing, as in orders:3"},
 		boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
-		boolFlag("allow-delete", "let clients delete topics, records and groups"),
+		boolFlag("allow-delete", "let clients delete topics, records and groups, also by a setting"),
 		boolFlag("daemon", "print the address, and run in the background"),
 		&cli.StringFlag{Name: "pid-file", Usage: "keep the process ID in `FILE`"},
 	}
