@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/base/timelimit"
@@ -77,7 +78,8 @@ func dial(ctx context.Context, brokers []string, config login.Config, names []st
 	}
 	c.Close()
 	hasLoggedIn := c.pool.Broker(brokers[0]).Versions() != nil
-	if names == nil && hasLoggedIn && IsUnanswered(err) && ctx.Err() == nil { // the list may be too long for the time limit
+	gotNothing := IsUnanswered(err) && !isMetadataError(err)
+	if names == nil && hasLoggedIn && gotNothing && ctx.Err() == nil { // the list may be too long for the time limit
 		return Dial(ctx, brokers, config)
 	}
 	return nil, err
@@ -122,6 +124,10 @@ func (c *Client) identify(ctx context.Context, names []string) (err error) {
 // describeSeed asks a broker for the ID, the brokers and some topics of its cluster.
 func (c *Client) describeSeed(ctx context.Context, seed Broker, names []string) (*kmsg.MetadataResponse, error) {
 	metadata, err := metadataRequest(names).RequestWith(ctx, c.direct(seed))
+	pauses := Backoff{First: 10 * time.Millisecond, Most: time.Second}
+	for isMetadataError(err) && (errors.Is(err, ErrRebootstrap) || kerr.IsRetriable(err)) && pauses.Wait(ctx) == nil {
+		metadata, err = metadataRequest(names).RequestWith(ctx, c.direct(seed))
+	}
 	if versions := c.pool.Broker(seed.Address).Versions(); versions != nil {
 		err = cmp.Or(checkVersions(versions), err)
 	}

@@ -19,6 +19,8 @@ var (
 	ErrDenied = errors.New("access denied")
 	// ErrOtherCluster is returned if the ID of the cluster isn't the one that it had at Dial.
 	ErrOtherCluster = errors.New("another cluster now has this address")
+	// ErrRebootstrap is returned if a broker or a proxy tells the client to begin again at its seeds (KIP-1102).
+	ErrRebootstrap error = kerr.RebootstrapRequired
 	// ErrUnknownTopic is the error of a topic that a broker doesn't have.
 	ErrUnknownTopic error = kerr.UnknownTopicOrPartition
 	// ErrOutOfRange is the error of a fetch of an offset that the leader doesn't have.
@@ -38,6 +40,14 @@ func LacksACL(err error) bool { return errors.Is(err, ErrDenied) && !errors.As(e
 // IsUnanswered reports whether a request has failed without an answer.
 func IsUnanswered(err error) bool { return errors.As(err, new(*connectionError)) }
 
+// metadataError is the cause of a connectionError if the answer to Metadata has only an error code.
+type metadataError struct{ error }
+
+// Unwrap returns Kafka's error for the code.
+func (e *metadataError) Unwrap() error { return e.error }
+
+func isMetadataError(err error) bool { return errors.As(err, new(*metadataError)) }
+
 // connectionError is returned if a request got no answer.
 type connectionError struct {
 	peer  string
@@ -54,6 +64,9 @@ func (e *connectionError) Error() string {
 	}
 	if errors.Is(cause, wire.ErrTooManyLogins) {
 		return fmt.Sprintf("%s: %v", e.peer, cause)
+	}
+	if isMetadataError(cause) {
+		return fmt.Sprintf("%s gives no metadata: %v", e.peer, cause)
 	}
 	if errors.Is(cause, context.DeadlineExceeded) {
 		return e.peer + " doesn't answer"
@@ -109,6 +122,8 @@ func (c *Client) explainDial(address string, err error) error {
 	op, isOp := errors.AsType[*net.OpError](err)
 	switch {
 	case !errors.As(err, new(*connectionError)), errors.As(err, new(*tunnel.Error)), errors.Is(err, wire.ErrTooManyLogins):
+		return err
+	case isMetadataError(err):
 		return err
 	case isOp && op.Op == "dial":
 		return fmt.Errorf("%w: check the address, and that the broker runs", err)

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -42,6 +44,37 @@ func (p *Peers) Set(brokers map[int32]Broker) {
 	}
 	p.brokers = brokers
 	p.order = order
+}
+
+// Ask calls request with one peer after the other, until isAnswer accepts the result, and returns the last result. After the
+// first ErrRebootstrap, it begins again at the seeds.
+func (p *Peers) Ask(ctx context.Context, isAnswer func(error) bool, request func(Broker) error) (err error) {
+	hasBegunAgain := false
+	for left := p.List(); len(left) > 0; {
+		b := left[0]
+		left = left[1:]
+		err = request(b)
+		if isAnswer(err) {
+			break
+		}
+		p.AskLast(b)
+		if ctx.Err() != nil {
+			break
+		}
+		if errors.Is(err, ErrRebootstrap) && !hasBegunAgain {
+			hasBegunAgain = true
+			p.AskSeedsFirst()
+			left = p.List()
+		}
+	}
+	return err
+}
+
+// AskSeedsFirst moves the seeds to the start of the list. The brokers stay in reserve, because the seeds may be down.
+func (p *Peers) AskSeedsFirst() {
+	for _, seed := range slices.Backward(p.seeds) {
+		p.AskFirst(seed)
+	}
 }
 
 // AskFirst moves a peer that has answered to the start of the list.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/wire"
@@ -20,9 +21,12 @@ func ask[Response kmsg.Response](ctx context.Context, c *Client, b Broker, req k
 }
 
 // direct returns the way to one broker.
-func (c *Client) direct(b Broker) kmsg.Requestor { return direct{c.pool.Broker(b.Address)} }
+func (c *Client) direct(b Broker) kmsg.Requestor { return direct{c, c.pool.Broker(b.Address)} }
 
-type direct struct{ broker *wire.Broker }
+type direct struct {
+	c      *Client
+	broker *wire.Broker
+}
 
 // Request implements kmsg.Requestor. Some load balancers forget an idle connection silently, and reset it when it is
 // used. That says nothing about the broker, so the request is repeated.
@@ -34,9 +38,23 @@ func (d direct) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	}
 	resp, err := d.broker.Start(classify(req)).Wait(ctx)
 	if isCutOff(err) && !creates(req) {
-		return d.broker.Start(classify(req)).Wait(ctx)
+		resp, err = d.broker.Start(classify(req)).Wait(ctx)
+	}
+	if metadata, ok := resp.(*kmsg.MetadataResponse); ok && err == nil && metadata.ErrorCode != 0 {
+		return nil, d.c.refuseMetadata(metadata.ErrorCode)
 	}
 	return resp, err
+}
+
+// refuseMetadata returns the error for the top-level code of an answer to Metadata. Such an answer has neither an ID nor topics,
+// so it counts as no answer.
+func (c *Client) refuseMetadata(code int16) error {
+	err := &metadataError{kerr.ErrorForCode(code)}
+	if errors.Is(err, ErrRebootstrap) { // an address may lead to another machine by now
+		c.pool.Reconnect()
+		c.peers.AskSeedsFirst()
+	}
+	return err
 }
 
 // isCutOff reports whether a connection was closed with a request in flight.
@@ -70,15 +88,12 @@ type anyBroker struct{ c *Client }
 
 // Request implements kmsg.Requestor.
 func (a anyBroker) Request(ctx context.Context, req kmsg.Request) (resp kmsg.Response, err error) {
-	for _, b := range a.c.peers.List() {
-		resp, err = a.c.direct(b).Request(ctx, req)
-		if err == nil || errors.Is(err, ErrUnsupported) || errors.As(err, new(*wire.Rejection)) {
-			break
-		}
-		a.c.peers.AskLast(b)
-		if ctx.Err() != nil {
-			break
-		}
+	isAnswer := func(err error) bool {
+		return err == nil || errors.Is(err, ErrUnsupported) || errors.As(err, new(*wire.Rejection))
 	}
+	err = a.c.peers.Ask(ctx, isAnswer, func(b Broker) (err error) {
+		resp, err = a.c.direct(b).Request(ctx, req)
+		return err
+	})
 	return resp, err
 }

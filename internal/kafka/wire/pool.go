@@ -61,6 +61,18 @@ func (p *Pool) all() []*Broker {
 	return slices.Collect(maps.Values(p.brokers))
 }
 
+// Reconnect makes later requests use new connections. The requests in flight still get their answers.
+func (p *Pool) Reconnect() {
+	for _, b := range p.all() {
+		b.mu.Lock()
+		for _, c := range b.conns {
+			c.retired = true
+		}
+		b.dispatch()
+		b.mu.Unlock()
+	}
+}
+
 // Close closes all connections. Requests in flight, and later ones, fail with ErrClosed.
 func (p *Pool) Close() {
 	p.close()

@@ -23,17 +23,9 @@ func (s *Store) setBrokers(brokers map[int32]cluster.Broker) {
 }
 
 // askAny calls request with one broker after the other, until one answers.
-func (s *Store) askAny(ctx context.Context, request func(context.Context, cluster.Broker) error) (err error) {
-	for _, b := range s.catalog.peers.List() {
-		if err = request(ctx, b); !cluster.IsUnanswered(err) && !errors.Is(err, cluster.ErrOtherCluster) {
-			return err
-		}
-		s.catalog.peers.AskLast(b)
-		if ctx.Err() != nil {
-			break
-		}
-	}
-	return err
+func (s *Store) askAny(ctx context.Context, request func(context.Context, cluster.Broker) error) error {
+	isAnswer := func(err error) bool { return !cluster.IsUnanswered(err) && !errors.Is(err, cluster.ErrOtherCluster) }
+	return s.catalog.peers.Ask(ctx, isAnswer, func(b cluster.Broker) error { return request(ctx, b) })
 }
 
 // askAll calls request with all brokers at once. Those that don't answer soon are probably down.
@@ -82,7 +74,8 @@ func (s *Store) checkAdvertised(ctx context.Context) (err error) {
 		}()
 	}
 	for range brokers {
-		if err = <-results; err == nil {
+		err = <-results
+		if err == nil || errors.Is(err, cluster.ErrRebootstrap) { // either way, the address works
 			return nil
 		}
 	}
