@@ -73,6 +73,9 @@ func (r *restore) finishNew(ctx context.Context) error {
 		}
 	}
 	for _, t := range r.targets {
+		if err := t.restrict(r.Warn); err != nil {
+			return err
+		}
 		if err := t.commit(); err != nil {
 			return err
 		}

@@ -135,6 +135,16 @@ func (t *target) stage() error {
 	return t.checkCase()
 }
 
+// restrict lets only the owner read a target that was empty, as in a new store. Until then, the staging directory hides the records.
+func (t *target) restrict(warn func(string)) error {
+	err := disk.OS{}.Restrict(t.Dir)
+	if errors.Is(err, fs.ErrPermission) {
+		warn(fmt.Sprintf("can't change the permissions of %s, because another user owns it", t.Dir))
+		return nil
+	}
+	return err
+}
+
 // checkCase returns an error if two partitions would get the same directory, because the file system ignores case.
 func (t *target) checkCase() error {
 	if !exists(filepath.Join(t.Dir, strings.ToUpper(stagingDir))) {
