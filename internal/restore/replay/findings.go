@@ -29,7 +29,7 @@ var findingItems = map[Finding]checklist.Item{
 	},
 	otherProducers: {
 		Kind: checklist.Differs,
-		Text: "other producers wrote to %s during the restore: their records are between the restored ones, and the groups skip those before their offsets",
+		Text: "other producers wrote to %s during the restore: their records are between the restored ones",
 	},
 }
 

@@ -40,6 +40,9 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.stopAtForeign(ctx, groups); err != nil {
+		return err
+	}
 	if err := r.journal.update(func() { r.noteTranslations(groups) }); err != nil {
 		return err
 	}
@@ -53,7 +56,7 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	r.listPassedOver(groups)
+	r.listRepeats(groups)
 	var writing error
 	r.report.OffsetsFile = filepath.Join(r.journal.Dir, offsetsFile)
 	r.report.GroupsFile, writing = r.writeScript("commit-offsets.sh",
@@ -100,7 +103,7 @@ func (r *replay) noteTranslations(groups map[string][]*translation) {
 				ours = last.Ours
 			}
 			ours = slices.Compact(append(ours, t.new))
-			t.p.Groups[group] = &groupState{Old: t.old, New: t.new, Ours: ours, Skips: t.skips}
+			t.p.Groups[group] = &groupState{Old: t.old, New: t.new, Ours: ours, ReadsEarlier: t.readsEarlier}
 		}
 	}
 }
@@ -177,7 +180,7 @@ func (r *replay) planGroups(ctx context.Context) error {
 		}
 		return err
 	})
-	r.listPassedOver(groups)
+	r.listRepeats(groups)
 	return err
 }
 

@@ -68,8 +68,10 @@ type translation struct {
 	p *partition
 	// old is the offset in the backup that is translated, and new the offset after the last restored record before it.
 	old, new int64
-	// skips is as in groupState.
-	skips bool
+	// repeats is the number of offsets by which new was moved back to a record of another producer.
+	repeats int64
+	// readsEarlier is as in groupState.
+	readsEarlier bool
 }
 
 // isAmidReordered reports whether no offset in the cluster is after all that the group has read, and before all the rest.
@@ -92,7 +94,7 @@ func (r *replay) translations() map[string][]*translation {
 		t := &translation{Commit: c, p: parts[c.TopicPartition]}
 		t.old = min(c.Offset, t.p.source.End)
 		if last := t.p.Groups[c.Group]; last != nil {
-			t.skips = last.Skips
+			t.readsEarlier = last.ReadsEarlier
 		}
 		if t.isAmidReordered() {
 			t.old = t.p.Reordered.From // it then skips nothing

@@ -28,9 +28,10 @@ var errWithheld = cluster.Again(errors.New("the leader withholds its newest reco
 // cursor reads a log of the cluster at least up to end, or for −1 up to the high watermark.
 type cursor struct {
 	at, end int64
-	// foreign is set after a batch of another producer, and mixed if one of the restore has followed.
-	foreign, mixed bool
-	suspects       suspects
+	// foreign is set after a batch of another producer, and foreignRecords unless all such batches were markers. mixed is set if
+	// a batch of the restore has followed foreign records.
+	foreign, foreignRecords, mixed bool
+	suspects                       suspects
 	// highWatermark is that of the last answer.
 	highWatermark int64
 	// others, if not nil, gets the batches of other producers.
@@ -121,6 +122,7 @@ func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit vi
 			continue
 		case h.ProducerID != *r.journal.Producer:
 			c.foreign = true
+			c.foreignRecords = c.foreignRecords || !h.Attributes.Control()
 			if err := c.suspects.add(h, bytes, p.source.Newest); err != nil {
 				return err
 			}
@@ -136,7 +138,7 @@ func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit vi
 			if err := visit(p, h, bytes); err != nil {
 				return err
 			}
-			c.mixed = c.foreign
+			c.mixed = c.foreignRecords
 			r.progress()
 		}
 		c.at = h.NextOffset()

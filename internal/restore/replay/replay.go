@@ -6,7 +6,7 @@
 //  2. creates the topics, with settings that keep all records as they are (topics.go, claim.go),
 //  3. sends the records (send.go, window.go, pack.go), and notes their new offsets (offsets.go),
 //  4. reads them back (read_behind.go, read.go, verify.go, compacted.go),
-//  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go).
+//  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go, groups_foreign.go).
 //
 // Its checklist says what applications may notice (findings.go, applications.go, groups_skipping.go).
 // Each topic goes through the phases in phase.go.

@@ -187,8 +187,8 @@ type groupState struct {
 	New int64 `json:"new"`
 	// Ours has the offsets that the group may have in the cluster because of the restore or its script.
 	Ours []int64 `json:"ours"`
-	// Skips is set if the group had no offset for the records before Origin.
-	Skips bool `json:"skips,omitempty"`
+	// ReadsEarlier is set if the group had no offset for the records before Origin, and so begins with them.
+	ReadsEarlier bool `json:"skips,omitempty"`
 }
 
 // mark says how far a partition is known to be stored.
