@@ -160,7 +160,6 @@ func restoreIntoDirectories(ctx context.Context, c *cli.Context, opts restore.Op
 	if opts.DryRun {
 		printTimes(stderr, report)
 		printAtUntil(stderr, report, opts.Until, cutsWholeBatches)
-		printTorn(stderr, report)
 		printDefaults(stderr, report)
 		noteDryRun(c)
 		return cmp.Or(err, plannedDamage(report))
@@ -194,6 +193,7 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 		ClusterID:  c.String("cluster-id"),
 		Verify:     c.Bool("verify"),
 		SkipDamage: c.String("on-corrupt") == "skip",
+		AcceptLoss: c.Bool("accept-loss"),
 		DryRun:     c.Bool("dry-run"),
 	}
 	newOnly := slices.IndexFunc([]string{"controller", "cluster-id", "scram-passwords"}, c.IsSet) >= 0

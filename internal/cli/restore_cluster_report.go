@@ -34,7 +34,6 @@ func printRound(c *cli.Context, r *restore.RunningReport, journal *replay.Journa
 		printTimes(stderr, &r.Backup)
 	}
 	printAtUntil(stderr, &r.Backup, journal.Until, "")
-	printTorn(stderr, &r.Backup)
 	return err
 }
 
@@ -140,7 +139,6 @@ func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, argument
 	printAtUntil(w, &r.Backup, until, "")
 	printAborts(w, &r.Backup)
 	printPassed(w, r)
-	printTorn(w, &r.Backup)
 	printLine(w, "klogfs: the table of old and new offsets is in %s", usertext.ShellPath(r.OffsetsFile))
 	for _, group := range slices.Sorted(maps.Keys(r.Left)) {
 		printLine(w, "klogfs: left group %s alone: %v", usertext.ShellWord(group), r.Left[group])

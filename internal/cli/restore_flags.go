@@ -28,6 +28,7 @@ func restoreFlags() []cli.Flag {
 		group("Damage",
 			boolFlag("verify", "read all records, even if reflinks make that unnecessary"),
 			&cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "`ACTION`: stop at damage, or skip it and restore the rest"},
+			boolFlag("accept-loss", "only warn if records or parts of transactions are missing"),
 		),
 		restoreClusterFlags(),
 		restoreDirectoryFlags(),

@@ -22,7 +22,6 @@ func restoreMoveFlags() []cli.Flag {
 		boolFlag("hold-back", "end each partition before its first open transaction"),
 		boolFlag("catch-up", "send what the backup has gained; implies --hold-back"),
 		boolFlag("final", "with --catch-up: end the move, and list what differs"),
-		boolFlag("accept-loss", "only warn if unsent records are gone"),
 	}
 }
 

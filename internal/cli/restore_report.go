@@ -85,7 +85,6 @@ func printRestored(w io.Writer, r *restore.Report, until *int64, took time.Durat
 		printLine(w, "klogfs: added the missing commit markers in %s", usertext.Count(r.Commits, "partition", "partitions"))
 	}
 	printAborts(w, r)
-	printTorn(w, r)
 }
 
 // printTimes says how recent the backup is.
@@ -103,16 +102,6 @@ func printTimes(w io.Writer, r *restore.Report) {
 func printAborts(w io.Writer, r *restore.Report) {
 	if r.Aborts > 0 {
 		printLine(w, "klogfs: left out the uncommitted records of open transactions in %s", usertext.Count(r.Aborts, "partition", "partitions"))
-	}
-}
-
-func printTorn(w io.Writer, r *restore.Report) {
-	const torn = "a transaction is open at the backup's end, and may be committed in some partitions only"
-	switch {
-	case !r.WholeUntil.IsZero():
-		printLine(w, "klogfs: %s; to avoid that, restore with --until %s", torn, zonedTime(r.WholeUntil.UnixMilli()))
-	case r.MayBeTorn:
-		printLine(w, "klogfs: %s; to avoid that, give --until a time before it began", torn)
 	}
 }
 

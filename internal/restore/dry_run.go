@@ -20,7 +20,8 @@ func (r *restore) dryRunSteps() []func(context.Context) error {
 		plan = r.planExisting
 	}
 	return []func(context.Context) error{
-		plan, r.cut, r.measure, r.checkWritable, r.verify, r.findAtUntil, r.planSample, r.previewLogs, r.readGroups,
+		plan, r.cut, r.measure, r.checkWritable, r.verify, r.previewTorn, r.findAtUntil, r.planSample,
+		r.previewLogs, r.checkTorn, r.readGroups,
 	}
 }
 

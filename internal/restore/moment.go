@@ -36,6 +36,10 @@ type moment struct {
 	outage, clusterID string
 	// committing returns the time by which all markers were written of each producer's last commit before until.
 	committing func() (map[int64]int64, error)
+	// damagedStates has the partitions of __transaction_state in which committing has met damage.
+	damagedStates []string
+	// hasUnfinishedCommit is set if the coordinators haven't written all markers of the moment in time.
+	hasUnfinishedCommit bool
 }
 
 // chooseMoment decides where the logs end.
@@ -103,9 +107,7 @@ func (b *input) takeMoment(await func() (complete bool, _ error)) error {
 			return err
 		}
 	}
-	if unfinished {
-		b.warn("the cluster hasn't finished a commit: that transaction may be committed in some partitions only")
-	}
+	b.hasUnfinishedCommit = unfinished
 	b.until, b.ends = &newest, ends
 	return nil
 }
@@ -201,7 +203,7 @@ func (b *input) newestTransaction() (newest int64, err error) {
 // readCommitting implements moment.committing.
 func (b *input) readCommitting() (map[int64]int64, error) {
 	all, damaged, err := b.commitsAt(*b.until)
-	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
+	b.damagedStates = slices.Compact(damaged)
 	return all, err
 }
 
@@ -269,16 +271,6 @@ const forMarkers = time.Second
 // isWhole reports whether the backup is known to have the end of each transaction that was decided at the moment.
 func (m *moment) isWhole() bool {
 	return m.ends != nil || m.until != nil && *m.until < m.complete.Add(-forMarkers).UnixMilli()
-}
-
-// wholeUntil returns the latest time for Options.Until that gives whole transactions, or zero if none is known. Only a mirror
-// knows a time up to which all logs are complete. Without __transaction_state, any cut can fall between the markers of a commit.
-func (b *input) wholeUntil() time.Time {
-	if b.complete.IsZero() || len(b.transactionLogs()) == 0 {
-		return time.Time{}
-	}
-	const rounding = 100 * time.Millisecond // of the mirror's lag, from which each run computes complete
-	return b.complete.Add(-forMarkers - 2*rounding).Truncate(rounding)
 }
 
 // findAtUntil sets Report.AtUntil.

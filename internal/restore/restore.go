@@ -3,7 +3,7 @@
 // A backup is any log directory: a mirror, a store of klogfs, or a broker's. Run
 //
 //  1. takes its logs as they are at one moment, and cuts them (input.go, moment.go),
-//  2. checks them for damage (damage.go, bucket.go),
+//  2. checks them for damage (damage.go, bucket.go) and torn transactions (torn.go),
 //  3. copies them to a staging directory in each target, and ends open transactions (package logcopy),
 //  4. writes the state of the groups anew (groups.go, members.go, shares.go),
 //  5. writes the metadata from which the new cluster begins (metadata.go), and moves everything into place (target.go).
@@ -15,8 +15,8 @@
 // # Fine points
 //
 //   - Kafka counts the first election of a restored cluster as unclean, although all replicas are equal.
-//   - A transaction that is cut short gets a warning if it ends within 1,000 batches after the cut. For a store that runs, so
-//     does a group that has only offsets from after the restored transactions.
+//   - A transaction that is cut short is noticed if it ends within 1,000 batches after the cut. For a store that runs, a group
+//     gets a warning if it has only offsets from after the restored transactions.
 //   - Of several disks, a replica whose last batch follows a gap that nothing confirms comes last. If a broker was killed,
 //     records that it deleted in its last minute may come back.
 //   - If damage is skipped, a running cluster gets no transaction that was open at the damage, up to its producer's next
@@ -79,6 +79,8 @@ type Options struct {
 	Verify bool
 	// SkipDamage makes Run restore what is intact. Otherwise, it returns ErrDamaged.
 	SkipDamage bool
+	// AcceptLoss makes it a warning if the result would lack records, such as a part of a transaction.
+	AcceptLoss bool
 	// EarlierState is the time of the state that a bucket shows because its newest one is damaged, or zero.
 	EarlierState time.Time
 	// DryRun makes Run check the backup and the targets, and write nothing. It doesn't check that the targets have room.
@@ -119,10 +121,6 @@ type Report struct {
 	CutOffsets int64
 	// Aborts and Commits count the partitions in which open transactions were aborted, and committed.
 	Aborts, Commits int
-	// MayBeTorn is set if one of the aborted transactions may be committed in other partitions. WholeUntil is then the latest time
-	// for Options.Until that avoids this, or zero if none is known.
-	MayBeTorn  bool
-	WholeUntil time.Time
 	// Newest is the newest timestamp of the restored records, and Complete the time up to which a mirror has everything of
 	// its cluster. Both may be zero.
 	Newest, Complete time.Time
@@ -222,13 +220,13 @@ func (r *restore) steps() []func(context.Context) error {
 		return r.dryRunSteps()
 	case r.Existing:
 		return []func(context.Context) error{
-			r.planExisting, r.cut, r.measure, r.prepare, r.verify, r.findAtUntil, r.planSample,
-			r.copyLogs, r.readGroups, r.finishExisting,
+			r.planExisting, r.cut, r.measure, r.prepare, r.verify, r.previewTorn, r.findAtUntil, r.planSample,
+			r.copyLogs, r.checkTorn, r.readGroups, r.finishExisting,
 		}
 	}
 	return []func(context.Context) error{
-		r.planNew, r.cut, r.measure, r.prepare, r.verify, r.findAtUntil, r.planSample,
-		r.copyLogs, r.restoreGroups, r.restoreShares, r.finishNew,
+		r.planNew, r.cut, r.measure, r.prepare, r.verify, r.previewTorn, r.findAtUntil, r.planSample,
+		r.copyLogs, r.checkTorn, r.restoreGroups, r.restoreShares, r.finishNew,
 	}
 }
 
@@ -333,7 +331,6 @@ func (r *restore) summarize(parts []*part) {
 		if ended[logcopy.Committed] > 0 {
 			r.report.Commits++
 		}
-		r.report.MayBeTorn = r.report.MayBeTorn || ended[logcopy.Unknown] > 0 && !r.isWhole()
 		if newest := time.UnixMilli(p.written.Timestamp); p.written.Timestamp > 0 && newest.After(r.report.Newest) {
 			r.report.Newest = newest
 		}
@@ -347,17 +344,12 @@ func (r *restore) summarize(parts []*part) {
 			deleted = append(deleted, fmt.Sprintf("%s before offset %d", p, p.written.Deleted))
 		}
 	}
-	if r.report.MayBeTorn {
-		r.report.WholeUntil = r.wholeUntil()
-	}
 	r.report.Complete = r.complete
 	r.report.Outage = r.outage
 	r.report.OldClusterID = r.clusterID
 	warnOf(r.Warn, lost, "these offsets are lost: %s")
 	warnOf(r.Warn, doubtful, "can't tell whether the logs are complete: a segment is missing, unless the cleaner has removed the offsets %s")
 	warnOf(r.Warn, deleted, "restoring records that the leader epochs don't cover: %s: either they were deleted just before the backup, or the epochs were once lost")
-	r.warnOf(parts, func(p *part) bool { return p.written.Torn },
-		"a transaction that was committed before --until is missing in %s: a batch with a later timestamp precedes some of its records")
 }
 
 // each calls a function for some partitions, several at a time.

@@ -81,7 +81,7 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	r.schemas = r.newSchemaCheck(running.Options, journal)
 	steps := []func(context.Context) error{
 		r.checkStateOrder, r.selectLost, r.cut, r.checkQuickly, r.checkSequels, r.skipRestored, r.schemas.prepare, r.selectRecords,
-		r.findAtUntil, r.warnOfUnended, r.schemas.finish, r.readNewGroups, r.findDeletions,
+		r.checkTornOnce, r.findAtUntil, r.warnOfUnended, r.schemas.finish, r.readNewGroups, r.findDeletions,
 	}
 	if err := r.runSteps(ctx, steps); err != nil {
 		return nil, err

@@ -34,14 +34,14 @@ func (b *input) readTransactions() {
 		}
 		maps.Copy(b.transactions, states)
 	}
-	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
+	warnOf(b.warn, damaged, "leaving out the transactional IDs in %s, because of damage")
 	// A copy of a store that was in use has each log from another moment.
 	_, err := b.store.RootFile(layout.CleanShutdownFile)
 	staggered := err != nil && slices.ContainsFunc(b.store.LogDirs(), func(dir string) bool { return txnstate.IsCopy(b.medium.Disk(), dir) })
 	for _, s := range b.transactions {
 		switch s.Status {
 		case coordinator.Ongoing, coordinator.PrepareAbort:
-			if !staggered { // otherwise the outcome stays unknown, which gets a warning
+			if !staggered { // otherwise the outcome stays unknown, which checkTorn refuses
 				b.unmarked[s.ProducerID] = logcopy.Aborted
 			}
 		case coordinator.PrepareCommit:

@@ -1,6 +1,7 @@
 package logcopy
 
 import (
+	"cmp"
 	"context"
 
 	"klogfs/batch"
@@ -141,8 +142,9 @@ func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (all 
 		case all[h.ProducerID] == Unknown:
 			all[h.ProducerID], err = outcome(marker, h, continued[h.ProducerID], decided)
 			torn, left = torn || all[h.ProducerID] == Torn, left-1
-		default:
-			torn = torn || marker.Commits() && h.MaxTimestamp <= l.until && continued[h.ProducerID]
+		case marker.Commits() && h.MaxTimestamp <= l.until && continued[h.ProducerID]:
+			torn = true
+			l.tornAt = cmp.Or(l.tornAt, new(h.MaxTimestamp))
 		}
 		continued[h.ProducerID], glance, next = marker == nil, glance-1, w.NextOffset
 		return intact(w) && (left > 0 || glance > 0), err

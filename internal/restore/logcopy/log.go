@@ -38,6 +38,8 @@ type Log struct {
 	// firstLate is the batch that has caused the cut, because its timestamp is after until.
 	firstLate place
 	until     int64
+	// tornAt is the timestamp of the first commit marker that outcomes has found for a transaction wholly after the cut, or nil.
+	tornAt *int64
 	// firstAtUntil is an offset within or before the first batch whose largest timestamp is until, or nil without such a batch.
 	firstAtUntil *int64
 	// epochs is the content of the checkpoint, and snapshots has the offsets of the producer snapshots in order.

@@ -50,6 +50,9 @@ type Result struct {
 	Ended [Unknown + 1]int
 	// Torn is set if the cut is known to have removed records of a transaction that was committed before its time.
 	Torn bool
+	// OpenSince is set only by Preview. A cut before this timestamp leaves out the transactions that are open or torn now.
+	// Without such transactions, it is math.MaxInt64.
+	OpenSince int64
 }
 
 // writer writes the files of a log, one segment after the other.
