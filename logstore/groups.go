@@ -12,7 +12,7 @@ import (
 
 func newGroups(s *Store) *groups.Groups {
 	return groups.New(groups.Env{
-		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.ensureTopic,
+		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.ensureTopic, CheckMissing: s.checkMissingCommits,
 		Writable: func() bool { return s.Writable() && s.mirror == nil }, // only the cluster changes the commits in a mirror
 		Partition: func(tp layout.TopicPartition) (*partition.Log, error) {
 			p, err := s.Partition(tp)
@@ -31,6 +31,19 @@ func newGroups(s *Store) *groups.Groups {
 	})
 }
 
+// checkMissingCommits implements groups.Env.CheckMissing.
+func (s *Store) checkMissingCommits(group string) error {
+	if s.Writable() || s.opts.AcceptLoss {
+		return nil
+	}
+	all, err := s.Holdings(context.Background(), layout.GroupsTopic)
+	if err != nil {
+		return err
+	}
+	h := all[0]
+	return groups.CheckMissing(group, h.Missing, int32(len(h.Present)+len(h.Missing)), h.isDescribed)
+}
+
 // AwaitGroups waits until the consumer groups can be read and changed. It returns early with an
 // error if the context ends or the store is closed. It takes a while if Options.Background is set:
 // until all logs are open, it isn't known where they end.
@@ -41,7 +54,7 @@ func (s *Store) AwaitGroups(ctx context.Context) error { return s.groups.Await(c
 func (s *Store) Groups() ([]string, error) { return s.groups.List() }
 
 // Group returns the offsets that a consumer group has committed. It returns ErrUnknownGroup if there
-// are none.
+// are none, and groups.ErrMissingCommits if they may be on another disk.
 func (s *Store) Group(name string) (map[layout.TopicPartition]groups.Committed, error) {
 	return s.groups.Get(name)
 }

@@ -23,6 +23,9 @@ type Holding struct {
 	Missing []int32
 	// Copying has those of Present that are being moved to their broker, so that they may have only their first records.
 	Copying []int32
+
+	// isDescribed is set if a metadata log or a marker file has the number of partitions. Otherwise more may be missing.
+	isDescribed bool
 }
 
 // KnownTopics returns the names of the topics that have partitions here, and of those that the directories only describe, sorted.
@@ -118,6 +121,7 @@ func (s *Store) holdingOf(topic string) Holding {
 	if len(h.Present) == 0 {
 		h.ID = described.ID
 	}
+	h.isDescribed = described.ID != ""
 	h.Copying = s.beingCopied(h)
 	parts := h.Present
 	count := int32(len(parts))

@@ -9,7 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/source/remote"
+	"klogfs/logstore/layout"
 )
 
 // listedGroup is a line of groups --list --json.
@@ -46,6 +48,7 @@ func allGroups(c *cli.Context, s source.Source) ([]string, error) {
 		return names, failed
 	}
 	if !isCluster {
+		warnOfMissingGroups(c, s)
 		_, err := s.Members(c.Context, "")
 		if errors.Is(err, source.ErrMembersUnknown) {
 			note(c, "a mount shows only the groups that have committed offsets: give kafka://HOST:PORT to see all")
@@ -120,4 +123,19 @@ func listGroupStates(c *cli.Context, s source.Source) error {
 		return failed
 	}
 	return cmp.Or(table.print(c.App.Writer), failed)
+}
+
+// warnOfMissingGroups says if log directories lack partitions of __consumer_offsets.
+func warnOfMissingGroups(c *cli.Context, s source.Source) {
+	store, isLocal := s.(*local.Store)
+	if !isLocal {
+		return
+	}
+	all, err := store.Holdings(c.Context, layout.GroupsTopic)
+	if err == nil && len(all[0].Missing) > 0 {
+		err = fmt.Errorf("%w: %s", &source.MissingError{Topic: layout.GroupsTopic, Partitions: all[0].Missing}, source.MissingAdvice)
+	}
+	if err != nil {
+		warn(c, "groups may be missing: %v", err)
+	}
 }

@@ -85,7 +85,7 @@ func (c *conn) storeCommits(group string, commits commitMap) (commitMap, error) 
 	if !errors.Is(err, coordinator.ErrNoRoom) {
 		return nil, err
 	}
-	old, failed := c.source.Group(group)
+	old, failed := c.knownCommits(group)
 	if failed != nil {
 		return nil, failed
 	}
@@ -102,4 +102,13 @@ func (c *conn) storeCommits(group string, commits commitMap) (commitMap, error) 
 		return nil, failed
 	}
 	return existing, err
+}
+
+// knownCommits returns the commits of a group, even if another disk may have more.
+func (c *conn) knownCommits(group string) (commitMap, error) {
+	commits, err := c.source.Group(group)
+	if errors.Is(err, groups.ErrMissingCommits) {
+		return commits, nil
+	}
+	return commits, err
 }

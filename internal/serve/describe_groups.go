@@ -52,7 +52,7 @@ func (c *conn) emptyGroupExists(name string) (bool, error) {
 	if _, kept := c.groups.Kept(name); kept {
 		return true, nil
 	}
-	commits, err := c.source.Group(name)
+	commits, err := c.knownCommits(name)
 	return len(commits) > 0, err
 }
 

@@ -2,6 +2,8 @@ package serve
 
 import (
 	"cmp"
+	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -88,8 +90,11 @@ func (c *conn) fetchCommits(req *kmsg.OffsetFetchRequest, want *kmsg.OffsetFetch
 	const withTopicIDs = 10
 	byID := req.Version >= withTopicIDs
 	commits, err := c.readCommits(want.Group, req.RequireStable)
-	answered := kmsg.OffsetFetchResponseGroup{Group: want.Group, ErrorCode: c.groupCode(err)}
 	topics := c.source.Catalog(false)
+	if errors.Is(err, groups.ErrMissingCommits) && commits.hasAll(want.Topics, topics, byID) {
+		err = nil
+	}
+	answered := kmsg.OffsetFetchResponseGroup{Group: want.Group, ErrorCode: c.groupCode(err)}
 	wanted := want.Topics
 	if wanted == nil {
 		wanted = commits.topics(topics, byID)
@@ -140,6 +145,33 @@ func (c *conn) readCommits(group string, stable bool) (commits groupCommits, err
 	}
 	commits.stored, err = c.source.Group(group)
 	return commits, err
+}
+
+// hasAll reports whether each wanted partition has a commit. A request that names no topics wants all of the group's topics.
+func (g groupCommits) hasAll(wanted []kmsg.OffsetFetchRequestGroupTopic, topics *source.Catalog, byID bool) bool {
+	has := func(topic string, partition int32) bool {
+		_, committed := g.stored[logstore.TopicPartition{Topic: topic, Partition: partition}]
+		return committed
+	}
+	if wanted == nil {
+		counts := map[string]int{}
+		for tp := range g.stored {
+			counts[tp.Topic]++
+		}
+		for name, count := range counts {
+			if t := topics.ByName[name]; t != nil && count < len(t.Logs) {
+				return false
+			}
+		}
+		return len(counts) > 0
+	}
+	for _, t := range wanted {
+		topic := findTopic(topics, t.Topic, t.TopicID, byID)
+		if slices.ContainsFunc(t.Partitions, func(partition int32) bool { return !has(topic.name, partition) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // topics returns an element for each partition with a commit. A response with IDs can't name a topic that the source lacks.

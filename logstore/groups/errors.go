@@ -8,6 +8,8 @@ import (
 var (
 	// ErrUnknownGroup is returned for a consumer group that has no committed offset.
 	ErrUnknownGroup = errors.New("unknown consumer group")
+	// ErrMissingCommits is returned in place of ErrUnknownGroup if the partition of __consumer_offsets for the group is on another disk.
+	ErrMissingCommits = errors.New("the group's commits are unknown")
 	// ErrInvalidGroup is returned for a name that no consumer group can have.
 	ErrInvalidGroup = errors.New("invalid group name")
 	// ErrNotConsumerGroup is returned for a group of another kind, which has neither committed offsets nor their lag.

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ type Env struct {
 	Partition func(layout.TopicPartition) (*partition.Log, error)
 	// Partitions returns the logs of a topic's partitions, in any order.
 	Partitions func(topic string) []*partition.Log
+	// CheckMissing, unless it is nil, returns ErrMissingCommits if a group's partition of __consumer_offsets is missing.
+	CheckMissing func(group string) error
 	// CreateTopic creates a topic with a configuration.
 	CreateTopic func(name string, partitions int32, config map[string]string) error
 }
@@ -121,12 +124,18 @@ func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
 }
 
 // Get returns the offsets that a group has committed. It returns ErrUnknownGroup if there are none. For a share
-// group, the error also is ErrShareGroup.
+// group, the error also is ErrShareGroup. It returns ErrMissingCommits if the offsets may be on another disk.
 func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) {
-	return g.get(group, 0, true)
+	all, err := g.get(group, 0, true)
+	hasNone := errors.Is(err, ErrUnknownGroup) && !errors.Is(err, ErrShareGroup)
+	if hasNone && g.env.CheckMissing != nil {
+		return nil, cmp.Or(g.env.CheckMissing(group), err)
+	}
+	return all, err
 }
 
 // AsCommitted is like Get, but also returns negative offsets, as a broker does. Some clients commit −2 for the earliest offset.
+// It leaves missing partitions to the caller, who may have other disks.
 func (g *Groups) AsCommitted(group string) (map[layout.TopicPartition]Committed, error) {
 	return g.get(group, math.MinInt64, true)
 }

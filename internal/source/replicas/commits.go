@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
@@ -52,7 +53,7 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 	if s.stored != nil {
 		get = s.stored.AsCommitted
 	}
-	log, complete := s.groupLog(name)
+	log := s.groupLog(name)
 	before := log.damage()
 	commits, err := get(name)
 	if log.damage() > before && s.stored != nil {
@@ -65,24 +66,43 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 	if err != nil {
 		return nil, fmt.Errorf("read the offsets of group %q: %w", name, err)
 	}
+	var missing error
+	if len(commits) == 0 {
+		missing = s.checkMissing(name)
+	}
 	if s.overlay != nil {
 		s.overlay.apply(name, s.Catalog(false), commits)
 	}
-	if !complete && len(commits) == 0 || log.damage() > 0 {
-		s.log.Warn("a group's commits may be lost, because its partition of "+layout.GroupsTopic+" is missing or damaged: add another broker's disk",
+	if log.damage() > 0 {
+		s.log.Warn("a group's commits may be lost, because its partition of "+layout.GroupsTopic+" is damaged: add another broker's disk",
 			slog.String("group", name))
 	}
-	return commits, nil
+	return commits, missing
 }
 
-// groupLog returns the partition of __consumer_offsets that has a group's commits, or nil. complete is false if the disks lack it.
-func (s *Set) groupLog(group string) (_ *Log, complete bool) {
+// checkMissing returns groups.ErrMissingCommits if the disks lack the partition of __consumer_offsets for a group.
+func (s *Set) checkMissing(group string) error {
+	if s.own != nil || s.stores[0].AcceptsLoss() {
+		return nil
+	}
+	t := s.catalog.current.Load().topics[layout.GroupsTopic]
+	if t == nil {
+		return nil
+	}
+	if err := groups.CheckMissing(group, t.Missing(), t.Partitions, t.Origin != inventory.FromLogs); err != nil {
+		return fmt.Errorf("group %.200q: %w", group, err)
+	}
+	return nil
+}
+
+// groupLog returns the partition of __consumer_offsets that has a group's commits, or nil.
+func (s *Set) groupLog(group string) *Log {
 	t := s.Catalog(false).ByName[layout.GroupsTopic]
 	if t == nil {
-		return nil, true
+		return nil
 	}
-	log, ok := t.Logs[coordinator.PartitionFor(group, int32(len(t.Logs)))].(*Log)
-	return log, ok
+	log, _ := t.Logs[coordinator.PartitionFor(group, int32(len(t.Logs)))].(*Log)
+	return log
 }
 
 // damage returns the number of damaged batches that were found in the best replica. The log may be nil.

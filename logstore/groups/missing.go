@@ -1,0 +1,32 @@
+package groups
+
+import (
+	"fmt"
+	"slices"
+
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/logstore/layout"
+)
+
+// defaultPartitions is Kafka's default of offsets.topic.num.partitions.
+const defaultPartitions = 50
+
+// CheckMissing returns ErrMissingCommits if a group belongs to one of the missing partitions of __consumer_offsets. The topic has
+// some number of partitions. Unless isExact is set, that is only a lower bound, as on the disk of a broker with ZooKeeper.
+func CheckMissing(group string, missing []int32, partitions int32, isExact bool) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	counts := []int32{partitions}
+	if !isExact && partitions < defaultPartitions { // the last partitions may be on other disks, too
+		counts = []int32{defaultPartitions, partitions}
+	}
+	for _, count := range counts {
+		number := coordinator.PartitionFor(group, count)
+		if number >= partitions || slices.Contains(missing, number) {
+			return fmt.Errorf("%w, because the log directories lack %s-%d: try the other brokers' disks as well, "+
+				"or give --accept-loss to treat the group as new", ErrMissingCommits, layout.GroupsTopic, number)
+		}
+	}
+	return nil
+}
