@@ -242,8 +242,9 @@ func TestLostSegment(t *testing.T) {
 		return s.dir
 	}
 	// After the cut, the producer's next marker is that of another transaction.
-	r := run(t, write(func(s *source) { s.value("a-0", 2, 7, "next") }), restore.Options{Until: new(int64(5))})
-	if got := values(t, r.open(), "a-0"); got != "" || !r.MayBeTorn {
+	r := run(t, write(func(s *source) { s.value("a-0", 2, 7, "next") }), restore.Options{Until: new(int64(5)), AcceptLoss: true})
+	r.says(openAtEnd)
+	if got := values(t, r.open(), "a-0"); got != "" {
 		t.Errorf("with a cut before it: got %q", got)
 	}
 	// Without the next snapshot, one lost offset could be the marker of either producer.

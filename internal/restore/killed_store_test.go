@@ -59,11 +59,14 @@ func TestKilledCoordinator(t *testing.T) {
 			s.must(os.Remove(filepath.Join(dir, layout.CleanShutdownFile)))
 			fixture.WriteFile(t, filepath.Join(dir, layout.ProducersFile), fmt.Appendf(nil, `{"nextProducerId":11,"boot":"%d 8:1 earlier"}`, st.Ino))
 
-			r := run(t, dir, restore.Options{Until: test.until, SkipDamage: test.damaged})
+			if test.mayBeTorn {
+				refusesTorn(t, dir, restore.Options{}, openAtEnd)
+			}
+			r := run(t, dir, restore.Options{Until: test.until, SkipDamage: test.damaged, AcceptLoss: test.mayBeTorn})
 			restored := r.open()
 			a, b, c := values(t, restored, "a-0"), values(t, restored, "b-0"), values(t, restored, "c-0")
-			if states := teststore.Partition(t, restored, layout.TransactionsTopic+"-0").EndOffset(); a != test.want || b != a || c != "" || states != test.states || r.MayBeTorn != test.mayBeTorn {
-				t.Errorf("a has %q, b %q and c %q; %d states; may be torn: %v\n%s", a, b, c, states, r.MayBeTorn, r.messages)
+			if states := teststore.Partition(t, restored, layout.TransactionsTopic+"-0").EndOffset(); a != test.want || b != a || c != "" || states != test.states {
+				t.Errorf("a has %q, b %q and c %q; %d states\n%s", a, b, c, states, r.messages)
 			}
 		})
 	}

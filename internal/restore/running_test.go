@@ -171,10 +171,10 @@ func TestIntoClusterAppends(t *testing.T) {
 	a.running.Append = true
 	o := s.restore(backup, a)
 	o.names("otherProducers", "a")
-	o.counts("groupSkips", "g:2")
+	o.counts("groupRepeats", "g:2")
 	s.has("a-0", "x y 1 z 2 3")
 	s.hasConfig("a", "[retention.bytes:-1 retention.ms:-1]")
-	if got := []int64{s.offset("g"), s.offset("behind"), s.offset("done")}; !slices.Equal(got, []int64{5, 1, 3}) {
+	if got := []int64{s.offset("g"), s.offset("behind"), s.offset("done")}; !slices.Equal(got, []int64{0, 1, 3}) {
 		t.Errorf("the groups have the offsets %v", got)
 	}
 	fileHas(t, o.OffsetsFile, "records\na,a,0,0,2,1\na,a,0,1,4,2\n")

@@ -56,12 +56,13 @@ func (r *restore) checkTorn(ctx context.Context) error {
 	until, found, err := r.findWholeUntil(ctx)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: give an earlier --until, or %s; find a time with whole transactions: %w", reason, accept, err)
+		return fmt.Errorf("%s; nothing was restored: give %s, or an earlier --until; the search for that time has failed: %w",
+			reason, accept, err)
 	case !found:
-		return fmt.Errorf("%s, and no time for --until is known to give whole transactions: use another backup, or give %s", reason, accept)
+		return fmt.Errorf("%s; nothing was restored: give %s; no time is known that gives whole transactions with --until", reason, accept)
 	}
-	return fmt.Errorf("%s: nothing was restored; give --until %s for whole transactions, or %s",
-		reason, time.UnixMilli(until).Format(time.RFC3339Nano), accept)
+	return fmt.Errorf("%s; nothing was restored: give %s, or get whole transactions with --until %s",
+		reason, accept, time.UnixMilli(until).Format(time.RFC3339Nano))
 }
 
 // checkTornOnce is checkTorn, but only warns in a round that goes on. Its first run has chosen the records, and may have sent some.
@@ -86,8 +87,8 @@ func (b *input) whyTorn() string {
 	}
 	switch {
 	case len(cutShort) > 0:
-		return fmt.Sprintf("a transaction that was committed before --until is missing in %s, "+
-			"because a batch with a later timestamp precedes some of its records", usertext.Summary(cutShort))
+		return fmt.Sprintf("a transaction that was committed before --until is missing in %s: "+
+			"a batch with a later timestamp precedes some of its records", usertext.Summary(cutShort))
 	case b.hasUnfinishedCommit:
 		return "the cluster hasn't finished a commit, so that transaction " + doubt
 	case len(b.damagedStates) > 0:

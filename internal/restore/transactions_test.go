@@ -106,7 +106,7 @@ func TestHistories(t *testing.T) {
 			}
 		}
 		until := rapid.Int64Range(begun, h.now+5).Draw(rt, "until")
-		opts := restore.Options{Until: &until}
+		opts := restore.Options{Until: &until, AcceptLoss: true} // the store can't tell that its open transactions aren't torn
 		if until > h.now {
 			opts.Until = nil
 		}
@@ -154,7 +154,7 @@ func TestCutWithinCommitted(t *testing.T) {
 	s.value("a-1", 2, 7, "second")
 	s.marker("a-0", 3, 7, batch.ControlCommit)
 	s.marker("a-1", 3, 7, batch.ControlCommit)
-	r := runAsPlanned(t, s.closed(), restore.Options{Until: new(int64(50))})
+	r := runAsPlanned(t, s.closed(), restore.Options{Until: new(int64(50)), AcceptLoss: true})
 	r.says("committed before --until is missing in a-1, a-2, a-3:")
 	if restored := r.open(); values(t, restored, "a-0") != "first" || values(t, restored, "a-1") != "" || r.Commits != 2 {
 		t.Errorf("the values are %q and %q", values(t, restored, "a-0"), values(t, restored, "a-1"))
@@ -220,7 +220,11 @@ func TestRunningMirror(t *testing.T) {
 
 	s.state(7, 9, coordinator.PrepareCommit)
 	catchUp("")
-	run(t, s.dir, restore.Options{Progress: catchUp}).says("the cluster hasn't finished a commit")
+	const unfinished = "the cluster hasn't finished a commit"
+	if err := try(t, s.dir, restore.Options{Progress: catchUp}).err; !strings.Contains(fmt.Sprint(err), unfinished) {
+		t.Errorf("got %v, want %q", err, unfinished)
+	}
+	run(t, s.dir, restore.Options{Progress: catchUp, AcceptLoss: true}).says(unfinished)
 
 	// If the cluster is dead, or if __transaction_state is no longer copied, everything counts.
 	for partition, lag := range map[string]int{"__transaction_state-0": 60, "a-0": 5} {

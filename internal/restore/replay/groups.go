@@ -139,7 +139,8 @@ func (r *replay) checkOwnCommits(ctx context.Context, group string, commits []*t
 		c, ok := current[group][t.TopicPartition]
 		last := t.p.Groups[group]
 		isOurs := last != nil && slices.Contains(last.Ours, c.Offset)
-		hasReadNothing := last == nil && c.Offset == t.p.Origin // in a dry run
+		// The first case is that of a dry run. In the second, the user has moved the group past the topic's earlier records.
+		hasReadNothing := (last == nil || last.ReadsEarlier) && c.Offset == t.p.Origin
 		if ok && t.p.topic.Again && !isOurs && !hasReadNothing {
 			return errOwn
 		}

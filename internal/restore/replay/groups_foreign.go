@@ -91,10 +91,12 @@ func (r *replay) checkUnread(ctx context.Context, group string, commits []*trans
 	for _, t := range commits {
 		c, hasOffset := current[group][t.TopicPartition]
 		switch {
-		case !hasOffset, t.readsEarlier:
-			unread = append(unread, t)
-		case c.Offset < t.p.Origin:
+		case hasOffset && c.Offset >= t.p.Origin:
+			t.readsEarlier = false
+		case hasOffset && !t.readsEarlier:
 			return errUnread
+		default:
+			unread = append(unread, t)
 		}
 	}
 	for _, t := range unread {

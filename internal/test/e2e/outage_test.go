@@ -41,7 +41,8 @@ func TestLostCluster(t *testing.T) {
 		outage = "the cluster has been unreachable since 20…, and the backup is complete up to 20… (…)\n"
 		times  = "klogfs: the newest record is from 20…\nklogfs: " + outage
 		aborts = "klogfs: left out the uncommitted records of open transactions in 14 partitions\n"
-		torn   = "klogfs: a transaction … some partitions only; to avoid that, restore with --until 20…\n"
+		torn   = "klogfs: warning: a transaction … some partitions only\n"
+		choose = "klogfs: a transaction … some partitions only; nothing was restored: give --accept-loss …, or … --until 20…\n"
 		backUp = "klogfs: back up the new cluster to a new directory or prefix: klogfs mirror kafka://… NEW_BACKUP\n"
 	)
 	for name, backup := range map[string]string{"directory": "backup", "bucket": "s3://backups/prod"} {
@@ -52,20 +53,21 @@ func TestLostCluster(t *testing.T) {
 				console.Example{Command: "backup=" + backup + lostCluster},
 				console.Example{
 					Command: `klogfs restore --dry-run "$backup" disk 2>&1 > /dev/null | tee plan`,
-					Want:    times + torn + "klogfs: dry run: …\n",
+					Want:    choose,
 				},
+				console.Example{Command: `klogfs restore "$backup" disk 2>&1 || ls | grep -c disk || true`, Want: choose + "0\n"},
 				console.Example{
-					Command: `script -qec "klogfs restore $backup disk" /dev/null < /dev/null | tr -d '\r' | grep -v 'belong to root'`,
-					Want: "…klogfs: restored 2 topics, …\n" + times + aborts + torn + "klogfs: next steps:\nklogfs: cluster …\n  node.id=1 …\n" +
+					Command: `script -qec "klogfs restore --accept-loss $backup disk" /dev/null < /dev/null | tr -d '\r' | grep -v 'belong to root'`,
+					Want: "…" + torn + "…klogfs: restored 2 topics, …\n" + times + aborts + "klogfs: next steps:\nklogfs: cluster …\n  node.id=1 …\n" +
 						"klogfs: retention is off; … run: sh disk/enable-retention.sh …\n" + backUp,
 				},
 				console.Example{Command: `klogfs restore --until "$(sed -n 's/.* --until //p' plan)" "$backup" whole > script 2> messages`},
 				console.Example{Command: "cmp script whole/enable-retention.sh && ! grep 'some partitions only' messages"},
 				console.Example{Command: "klogfs cat --count whole sales", Want: "900\n"},
 				console.Example{
-					Command: `klogfs serve --temporary -- sh -c 'for flag in --dry-run ""; do
+					Command: `klogfs serve --temporary -- sh -c 'for flag in --dry-run "" --accept-loss; do
 						klogfs restore $flag "$0" kafka://$KAFKA_BOOTSTRAP_SERVERS 2>&1 > /dev/null; done' "$backup"`,
-					Want: times + torn + "…\nklogfs: restored 2 topics, … 902 records, …\n" + times + aborts + torn + "…\n" + backUp,
+					Want: choose + choose + torn + "…\nklogfs: restored 2 topics, … 902 records, …\n" + times + aborts + "…\n" + backUp,
 				},
 				console.Example{Command: "kill $mirror && wait $mirror && grep -c 'sales-' mirror.log || true", Want: "0\n"},
 				console.Example{
