@@ -157,5 +157,5 @@ func TestAppendNamesGroupAfterFailure(t *testing.T) {
 	a.running.Append = true
 	s.refuses(b.dir, a, "refused")
 	clear(failures)
-	s.restore(b.dir, a).counts("groupSkips", "g:2 h:2")
+	s.restore(b.dir, a).counts("groupRepeats", "g:2 h:2")
 }

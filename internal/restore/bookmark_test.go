@@ -34,7 +34,7 @@ func TestBookmark(t *testing.T) {
 		if _, offset, err := logs[0].ReadBookmark(); offset != bookmarked {
 			t.Errorf("the bookmark is at %d, %v, want %d", offset, err, bookmarked)
 		}
-		if got := values(t, run(t, fixture.Copy(t, s.dir), restore.Options{}).open(), "a-0"); got != want {
+		if got := values(t, run(t, fixture.Copy(t, s.dir), restore.Options{AcceptLoss: true}).open(), "a-0"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

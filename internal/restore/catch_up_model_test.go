@@ -129,7 +129,7 @@ func (m *model) move(s *server, holdBack bool) (last outcome) {
 	m.abortAll()
 	dir := filepath.Join(m.t.TempDir(), "backup")
 	m.growTo(dir, 1)
-	first := attempt{}
+	first := acceptingOpen
 	first.running.HoldBack = holdBack
 	s.restore(dir, first)
 	for round := 2; round <= modelRounds; round++ {

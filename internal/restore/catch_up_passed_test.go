@@ -21,7 +21,7 @@ func TestCatchUpMovesGroupPastLateRecords(t *testing.T) {
 		b.commit(1, noProducer, "g", "a-0", 5)
 		b.commit(1, noProducer, "within", "a-0", 4)
 		s := newServer(t)
-		if passed := s.restore(b.dir, attempt{}).Passed; len(passed) > 0 {
+		if passed := s.restore(b.dir, acceptingOpen).Passed; len(passed) > 0 {
 			t.Errorf("no record follows the transaction, but got %v", passed)
 		}
 		s.hasOffset("g", 3)
@@ -43,7 +43,7 @@ func passed(t *testing.T, config map[string]string, key []byte, behind func(*sou
 	b.record("a-0", 4, 7, key, []byte("late"))
 	behind(b)
 	s := newServer(t)
-	if got := s.restore(b.dir, attempt{}).Passed; fmt.Sprint(got) != "[a-0]" {
+	if got := s.restore(b.dir, acceptingOpen).Passed; fmt.Sprint(got) != "[a-0]" {
 		t.Errorf("passed %v", got)
 	}
 	b.marker("a-0", 7, 7, batch.ControlCommit)

@@ -176,7 +176,7 @@ func TestCatchUpSendsPassedTransaction(t *testing.T) {
 		b.value("a-0", 4, 7, "late")
 		b.record("a-0", 5, noProducer, []byte(laterKey), []byte("5"))
 		s := newServer(t)
-		s.restore(b.dir, attempt{})
+		s.restore(b.dir, acceptingOpen)
 		b.add("6")
 		s.restore(b.dir, catchingUp)
 		s.has("a-0", "1 2 3 5")

@@ -110,7 +110,7 @@ func TestEarlyDeletionsAreRestoredOnce(t *testing.T) {
 		p.source.marker("a-0", now, 2, batch.ControlCommit)
 		p.source.marker("a-0", now, 3, batch.ControlAbort)
 		p.mirror()
-		target.restore(p.purge(4), attempt{}).says("whose end the mirror lacks")
+		target.restore(p.purge(4), acceptingOpen).says("whose end the mirror lacks")
 		target.has("a-0", "first x")
 		p.source.marker("a-0", now, 1, batch.ControlCommit)
 		dir := p.purge(6)

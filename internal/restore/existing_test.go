@@ -64,6 +64,7 @@ func TestExisting(t *testing.T) {
 		opts := stoppedBroker(t, noRetention...)
 		opts.Until, opts.Topics.Include = new(int64(5)), []string{"a"}
 		id, _ := os.ReadFile(opts.Brokers[0].Dir + "/a-0/partition.metadata")
+		opts.AcceptLoss = true
 		r := run(t, backup, opts)
 		restored := r.open()
 		for partition, want := range map[string]string{"a-0": "committed", "a-1": "1 2 3 4 5", "p-0": "v2"} {

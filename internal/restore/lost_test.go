@@ -98,6 +98,7 @@ func TestLostRecordsOfCompactedTopic(t *testing.T) {
 	}
 	a.running.Append = false
 	a.Rename = map[string]string{"a": "b"}
+	a.AcceptLoss = true
 	for range 2 {
 		p.restore(e.Dir, a).says("whose end isn't among the lost records")
 		p.has("b-1", "committed plain")

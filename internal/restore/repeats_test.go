@@ -104,7 +104,9 @@ func TestLateTransactionIsNoRepeat(t *testing.T) {
 	p.source.value("a-0", now, 1, "late")
 	p.batch("2")
 	p.mirror()
-	target.restore(p.purge(3), appendAside())
+	accepting := appendAside()
+	accepting.AcceptLoss = true
+	target.restore(p.purge(3), accepting)
 	p.source.marker("a-0", now, 1, batch.ControlCommit)
 	target.restore(p.purge(3), appendAside()).fearsNoRepeats()
 	target.has("a-0", "1 2 late")

@@ -79,7 +79,7 @@ func TestProducerIDs(t *testing.T) {
 		s.value("a-0", 1, highest, "x")
 		s.value("a-0", 1, math.MaxInt64, "no cluster gets that far")
 		begun := time.Now().UnixMicro()
-		if next := bootstrap[*coordinator.ProducerIDsRecord](run(t, s.closed(), restore.Options{}))[0].NextProducerID; next <= highest || next < begun {
+		if next := bootstrap[*coordinator.ProducerIDsRecord](run(t, s.closed(), restore.Options{AcceptLoss: true}))[0].NextProducerID; next <= highest || next < begun {
 			t.Errorf("the next producer ID after %d is %d", highest, next)
 		}
 	}

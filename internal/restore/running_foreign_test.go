@@ -34,13 +34,6 @@ func (s *server) writeForeign(kinds string) {
 	}
 }
 
-func (s *server) hasOffset(group string, want int64) {
-	s.t.Helper()
-	if got := s.offset(group); got != want {
-		s.t.Errorf("group %s is at %d, want %d, in %q", group, got, want, values(s.t, s.store, "a-0"))
-	}
-}
-
 // A group gets no offset after the first foreign record, however often the restore is interrupted. Markers don't count.
 func TestGroupsStopAtForeignRecord(t *testing.T) {
 	t.Parallel()

@@ -85,6 +85,9 @@ type attempt struct {
 	command string
 }
 
+// acceptingOpen is an attempt for a backup that ends within a transaction.
+var acceptingOpen = attempt{Options: restore.Options{AcceptLoss: true}}
+
 // outcome is what an attempt has done.
 type outcome struct {
 	*restore.RunningReport

@@ -187,11 +187,12 @@ func TestIntoClusterSelects(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		m, s := newModel(t, seed, 400), newServer(t)
-		m.check(s, s.restore(m.dir, attempt{}), "p", 0, math.MaxInt64-1)
+		m.check(s, s.restore(m.dir, acceptingOpen), "p", 0, math.MaxInt64-1)
 		for i := range 3 {
 			since := m.Int64N(10 * m.ends[i])
 			until, name := since+m.Int64N(10*m.ends[i]), fmt.Sprint("part", i)
 			a := attempt{Options: restore.Options{Until: &until, Rename: map[string]string{"p": name}}, running: restore.RunningOptions{Since: &since}}
+			a.AcceptLoss = true
 			m.check(s, s.restore(m.dir, a), name, since, until)
 		}
 	}
@@ -238,6 +239,7 @@ func TestIntoClusterSurvives(t *testing.T) {
 		var journals [][]byte
 		for runs := 1; ; runs++ {
 			a.ctx, kill = context.WithCancel(t.Context())
+			a.AcceptLoss = true
 			o := s.try(m.dir, a)
 			if kill(); o.err == nil && runs > 1 {
 				m.check(s, o, "p", 0, math.MaxInt64-1)

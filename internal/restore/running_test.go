@@ -73,6 +73,7 @@ func (s *server) interrupt(backup string) outcome {
 		return send(appends)
 	}})
 	a.ctx = ctx
+	a.AcceptLoss = true // the backup may end within a transaction
 	return s.refuses(backup, a, "canceled")
 }
 

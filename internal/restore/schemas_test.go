@@ -122,11 +122,16 @@ func TestSchemaIDsInUse(t *testing.T) {
 			register(t, b.Store, "_schemas", payAs1)
 			test.fill(b)
 			a.running.DryRun, a.running.Since = true, new(int64(50))
+			a.AcceptLoss = true
 			o := s.try(b.closed(), a)
 			if (o.err == nil) != (test.want == "") || o.err != nil && !strings.Contains(o.err.Error(), test.want) {
 				t.Errorf("got %v, want %q", o.err, test.want)
 			}
-			o.warnsOnly()
+			if name == "not selected" {
+				o.warnsOnly(openAtEnd)
+			} else {
+				o.warnsOnly()
+			}
 		})
 	}
 }

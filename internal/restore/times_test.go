@@ -105,7 +105,7 @@ func TestNoSegmentHidesLaterOnes(t *testing.T) {
 				if cleaned {
 					markCleaned(t, dir)
 				}
-				r := run(t, dir, restore.Options{SkipDamage: round%4 >= 2})
+				r := run(t, dir, restore.Options{SkipDamage: round%4 >= 2, AcceptLoss: true})
 				want, _ := liveRecords(t, dir, start, end)
 				got, hiding := liveRecords(t, r.dir, start, end)
 				if !slices.Equal(got, want) {

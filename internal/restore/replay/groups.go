@@ -103,7 +103,7 @@ func (r *replay) noteTranslations(groups map[string][]*translation) {
 				ours = last.Ours
 			}
 			ours = slices.Compact(append(ours, t.new))
-			t.p.Groups[group] = &groupState{Old: t.old, New: t.new, Ours: ours, ReadsEarlier: t.readsEarlier}
+			t.p.Groups[group] = &groupState{Old: t.old, New: t.new + t.repeats, Ours: ours, ReadsEarlier: t.readsEarlier}
 		}
 	}
 }

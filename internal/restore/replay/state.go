@@ -182,7 +182,7 @@ type partitionState struct {
 
 // groupState is what the restore has made of a group's offset in a partition.
 type groupState struct {
-	// Old and New are the last translation.
+	// Old and New are the last translation, regardless of foreign records.
 	Old int64 `json:"old"`
 	New int64 `json:"new"`
 	// Ours has the offsets that the group may have in the cluster because of the restore or its script.

@@ -52,7 +52,7 @@ func TestRestoreOfCluster(t *testing.T) {
 	passwords := filepath.Join(t.TempDir(), "passwords")
 	fixture.WriteFile(t, passwords, []byte("scrammer="+securePassword+"\n"))
 	t.Run("OneBroker", func(t *testing.T) {
-		r := runRestore(t, 1, "--scram-passwords", passwords, lost.mirror)
+		r := runRestore(t, 1, "--accept-loss", "--scram-passwords", passwords, lost.mirror)
 		r.startWithSCRAM(t)
 		if fixture.Soaking() {
 			r.checkCluster(lost)
@@ -61,7 +61,7 @@ func TestRestoreOfCluster(t *testing.T) {
 		}
 	})
 	t.Run("ThreeBrokers", func(t *testing.T) {
-		r := runRestore(t, 3, lost.mirror).start(t, restoreProperties)
+		r := runRestore(t, 3, "--accept-loss", lost.mirror).start(t, restoreProperties)
 		checkContains(t, "the messages", r.stderr, "these SCRAM users can't log in: scrammer", "the mirror was last up to date at", "ready for Kafka 4.4 or later")
 		r.checkCluster(lost)
 		leaders := map[int32]bool{}
@@ -78,7 +78,7 @@ func TestRestoreOfCluster(t *testing.T) {
 		runRestore(t, 1, "--until", fmt.Sprint(lost.early.UnixMilli()), lost.mirror).start(t, restoreProperties).checkEarly(lost)
 	})
 	t.Run("DiskOfBroker", func(t *testing.T) {
-		r := runRestore(t, 1, "--exclude", "single,__transaction_state,__share_group_state", lost.logDir)
+		r := runRestore(t, 1, "--accept-loss", "--exclude", "single,__transaction_state,__share_group_state", lost.logDir)
 		r.startWithSCRAM(t) // the metadata log has the credentials
 		r.checkMetadata(lost, "single", "__transaction_state", "__share_group_state")
 		checkEqual(t, "records for the group", []byte(r.consume("jobs", 5, "--group classic")), numbers(120, 125))
@@ -125,8 +125,8 @@ func loseCluster(t *testing.T) *lostCluster {
 	for range fixture.SoakSize(1, 3) {
 		retry(t, func(context.Context) error {
 			load.resume()
-			r := runRestore(t, 1, m.dir)
-			if strings.Contains(r.stderr, "doesn't catch up") { // on a slow machine
+			r := runRestore(t, 1, "--accept-loss", m.dir)
+			if strings.Contains(r.stderr, "doesn't catch up") || strings.Contains(r.stderr, "some partitions only") { // on a slow machine
 				c.waitForCopy(m, "txn")
 				return errors.New(r.stderr)
 			}

@@ -27,7 +27,7 @@ func TestRestoreIntoRunningCluster(t *testing.T) {
 	nodes.Start()
 	c := &testCluster{nodes, newKafkaClient(t, nodes.Addrs()...)}
 	stateDir := t.TempDir()
-	args := []string{"restore", "--state-dir", stateDir, "--timeout", hangTimeout.String(), source.dir, c.sourceURL()}
+	args := []string{"restore", "--accept-loss", "--state-dir", stateDir, "--timeout", hangTimeout.String(), source.dir, c.sourceURL()}
 	c.interruptRestore(source, args)
 	_, messages := runProgram(t, 0, klogfsBinary(t), args...)
 	checkContains(t, "the messages", messages, "going on with the restore", "11 topics, 23 partitions and 33 groups")

@@ -21,6 +21,17 @@ func (o original) without(group string) *original {
 	return &o
 }
 
+// only returns the original without its other groups.
+func (o original) only(groups ...string) *original {
+	o.commits = maps.Clone(o.commits)
+	for group := range o.commits {
+		if !slices.Contains(groups, group) {
+			delete(o.commits, group)
+		}
+	}
+	return &o
+}
+
 func (r *brokerRestore) appends() {
 	t, partitions := r.t, len(r.orders.logs)
 	r.createTopic("used", partitions, 1, nil)
@@ -32,7 +43,7 @@ func (r *brokerRestore) appends() {
 		t.Errorf("the refused topic ends at %d, and has %v", end, config)
 	}
 	checkContains(t, "the messages", r.run(0, "used", "--append"), "left group audit alone: it would skip records")
-	r.checkRestored(r.orders.without("audit"), "used", r.stateDir)
+	r.checkRestored(r.orders.only("billing"), "used", r.stateDir)
 	if commits := r.commitsIn("audit", "used"); commits[0].At != 2 || commits[1].At != 1 {
 		t.Errorf("the group with unread records has moved: %v", commits)
 	}
@@ -70,7 +81,15 @@ func (r *brokerRestore) appendsBesideProducer() {
 	if stop(); producer.Wait() != nil {
 		t.Fatal(producer.Wait())
 	}
-	r.checkRestored(r.orders, "busy", r.stateDir)
+	r.checkRestored(r.orders.only(), "busy", r.stateDir)
+	for group, old := range r.orders.commits {
+		commits := r.commitsIn(group, "busy")
+		for n := range old {
+			if got, ok := commits[n]; !ok || got.At != 0 {
+				t.Errorf("%s doesn't begin with the other producer's first record in busy-%d: %v", group, n, commits)
+			}
+		}
+	}
 	for n, log := range r.readLogs("busy") {
 		if others := len(log) - len(r.orders.logs[n]); others != sent {
 			t.Errorf("busy-%d has %d records of the other producer, want %d", n, others, sent)

@@ -31,7 +31,7 @@ import (
 //   - old-0 has the numbers from 0 to 299. Those below 10 are deleted, and the group billing has read those below 250.
 //     The group idle has read those below 123.
 //   - ids-0 has the first record of each of the first producers that a cluster has, with today's timestamp.
-//   - open-0 has an open transaction, and then the value "after".
+//   - open-0 has an open transaction, and then the value "after". No coordinator knows it, so a restore needs --accept-loss.
 //   - odd has a configuration that Kafka doesn't accept.
 func oldStore(t *testing.T) string {
 	dir, then := t.TempDir(), time.Now().Add(-30*24*time.Hour)
@@ -84,7 +84,7 @@ func TestRestoreOfStore(t *testing.T) {
 	backup, m := filepath.Join(t.TempDir(), "backup"), newMount(t, oldStore(t), "--read-only")
 	runProgram(t, 0, "rsync", "-a", m.path("raw")+"/", backup)
 	before := fixture.States(t, backup)
-	r := runRestore(t, 1, backup).start(t, eagerRetention)
+	r := runRestore(t, 1, "--accept-loss", backup).start(t, eagerRetention)
 
 	r.waitForExpiry()
 	if epoch := r.describe("old").Partitions[0].LeaderEpoch; epoch <= 6 {
@@ -186,7 +186,8 @@ func TestRestoreIntoExistingCluster(t *testing.T) {
 	steps := console.Load(t, "docs/restore.md", "An existing cluster")
 	create, restore, commit, enableRetention := steps[:2], steps[2], steps[3], steps[4]
 	onNode := func(b *kafkatest.Broker) *console.Shell {
-		return r.newPageShell(t.TempDir(), "/backup/kafka", backup, "/var/lib/kafka/data", b.LogDir(), "orders*", "*")
+		return r.newPageShell(t.TempDir(), "/backup/kafka", backup, "/var/lib/kafka/data", b.LogDir(), "orders*", "*",
+			"--into-existing", "--into-existing --accept-loss")
 	}
 	onNode(c.Node(1)).MustRun(t, create...)
 	r.endOffset("open") // the last one
@@ -225,7 +226,7 @@ func TestRestoreWithDamage(t *testing.T) {
 		fixture.EditFile(t, filepath.Join(backup, "old-0", fmt.Sprintf("%020d.log", segment)), fixture.Flip(batch.HeaderSize+3))
 	}
 	r := &restored{dirs: []string{filepath.Join(t.TempDir(), "restored")}, scripts: kafkatest.Require(t).Scripts(t)}
-	_, stderr := runProgram(t, 3, klogfsBinary(t), "restore", "--on-corrupt", "skip", backup, r.dirs[0])
+	_, stderr := runProgram(t, 3, klogfsBinary(t), "restore", "--on-corrupt", "skip", "--accept-loss", backup, r.dirs[0])
 	checkContains(t, "the messages", stderr, "old-0/00000000000000000100.log at position 0", "old-0/00000000000000000250.log at position 0")
 	runKlogfs(t, "check", r.dirs[0])
 	r.start(t, nil)
@@ -250,7 +251,7 @@ func TestRestoreWithDamage(t *testing.T) {
 func TestRestoreWithController(t *testing.T) {
 	t.Parallel()
 	k, dir, address := kafkatest.Require(t), t.TempDir(), kafkatest.ReserveAddr(t)
-	runKlogfs(t, "restore", "--controller", "100="+dir+"/controller", oldStore(t), "7="+dir+"/broker")
+	runKlogfs(t, "restore", "--accept-loss", "--controller", "100="+dir+"/controller", oldStore(t), "7="+dir+"/broker")
 	k.NewBroker(t, dir+"/controller", map[string]string{
 		"node.id": "100", "process.roles": "controller", "controller.quorum.bootstrap.servers": address,
 		"listeners": "CONTROLLER://" + address, "advertised.listeners": "CONTROLLER://" + address,

@@ -142,9 +142,12 @@ func mountHasReached(point string, l *log) error {
 // withoutCleaner keeps a broker from changing what klogfs has restored.
 var withoutCleaner = map[string]string{"log.cleaner.enable": "false"}
 
+// acceptOpen makes a restore abort the open transactions of a site, even if it can't tell that they are open in all partitions.
+const acceptOpen = "--accept-loss"
+
 func (r *run) restoreToDisks(t *testing.T, s *site) *outlet {
 	dir := t.TempDir()
-	r.whileWritten(t, func() { execute(t, klogfs, "restore", s.source, dir) })
+	r.whileWritten(t, func() { execute(t, klogfs, "restore", acceptOpen, s.source, dir) })
 	broker := r.kafka.NewBroker(t, dir, withoutCleaner)
 	broker.Start()
 	o := r.outletAt(t, broker.Addr())
@@ -175,7 +178,7 @@ func (r *run) restoreToBroker(t *testing.T, s *site) *outlet {
 	o.abortsOpen = true
 	o.prefix = fmt.Sprintf("restore%d.", r.restores)
 	state := t.TempDir()
-	args := []string{"restore", "--state-dir", state}
+	args := []string{"restore", acceptOpen, "--state-dir", state}
 	for _, topic := range topics {
 		args = append(args, "--rename", topic.name+"="+o.prefix+topic.name)
 	}
