@@ -89,7 +89,8 @@ func announceAccess(c *cli.Context, server *serve.Server, writable bool) {
 
 func warnOfLeaderless(c *cli.Context, st *serve.Status) {
 	const canNotRead, lackCommits, lackRecords = "can't read %s, such as %s: the log above says why",
-		"the directories lack %s with commits, such as %s; their groups begin where auto.offset.reset says: add the disks of the other brokers",
+		"the directories lack %s with commits, such as %s: add the disks of the other brokers; " +
+			"their groups fail, or with --accept-loss begin where auto.offset.reset says",
 		"the directories lack %s, such as %s; consumers wait for them: add the disks of the other brokers"
 	found := map[string][]string{}
 	for _, name := range st.Leaderless {
