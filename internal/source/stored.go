@@ -32,7 +32,7 @@ type Stored interface {
 	Await(ctx context.Context, seen []SeenEnd)
 
 	// Groups and Group are like those of a GroupAdmin, but an unknown group has no commits and is no error, and
-	// negative offsets are returned as they were committed.
+	// negative offsets are returned as they were committed. With groups.ErrMissingCommits, Group also returns the newer commits.
 	Groups() ([]string, error)
 	Group(name string) (map[logstore.TopicPartition]groups.Committed, error)
 	// Pending returns the partitions for which open transactions have commits of a group.
