@@ -1,12 +1,14 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/coordinator"
@@ -15,16 +17,22 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// If a disk lacks a group's partition of __consumer_offsets, only the group's new commits are known.
-func TestCommitsOnAnotherDisk(t *testing.T) {
-	const topic = "codec-none" // it has two partitions
-	disk := fixture.Unpack(t, "logs")
-	other := t.TempDir()
-	count := int32(len(start(t, Options{}, disk).source.Catalog(true).ByName[layout.GroupsTopic].Logs))
-	name := fmt.Sprint(layout.GroupsTopic, "-", coordinator.PartitionFor("g", count))
+// withoutCommitsOf returns a broker's disk, and another one to which it has moved a group's partition of __consumer_offsets.
+func withoutCommitsOf(t *testing.T, group string) (disk, other string) {
+	disk = fixture.Unpack(t, "logs")
+	other = t.TempDir()
+	const partitions = 4
+	name := fmt.Sprint(layout.GroupsTopic, "-", coordinator.PartitionFor(group, partitions))
 	if err := os.Rename(filepath.Join(disk, name), filepath.Join(other, name)); err != nil {
 		t.Fatal(err)
 	}
+	return disk, other
+}
+
+// If a disk lacks a group's partition of __consumer_offsets, only the group's new commits are known.
+func TestCommitsOnAnotherDisk(t *testing.T) {
+	const topic = "codec-none" // it has two partitions
+	disk, other := withoutCommitsOf(t, "g")
 	// fetch checks the answer for some partitions, or for all that have commits.
 	fetch := func(s *testServer, group string, want error, partitions ...int32) {
 		t.Helper()
@@ -60,4 +68,21 @@ func TestCommitsOnAnotherDisk(t *testing.T) {
 
 	fetch(start(t, Options{}, disk, other), "g", nil, 0)
 	fetch(startWith(t, Options{}, logstore.Options{ReadOnly: true, AcceptLoss: true}, disk), "g", nil, 0)
+}
+
+// A consumer reports that error, and doesn't begin where auto.offset.reset says.
+func TestConsumerWithCommitsOnAnotherDisk(t *testing.T) {
+	disk, _ := withoutCommitsOf(t, "g")
+	s := start(t, Options{}, disk)
+	for name, protocol := range map[string]kgo.Opt{
+		"classic":  kgo.Balancers(kgo.RangeBalancer()),
+		"consumer": kgo.ServerSideBalancer(),
+	} {
+		client := s.client(protocol, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("codec-none"))
+		fetches := client.PollFetches(t.Context())
+		if !errors.Is(fetches.Err(), kerr.UnknownServerError) || fetches.NumRecords() > 0 {
+			t.Errorf("%s: got %d records, %v", name, fetches.NumRecords(), fetches.Err())
+		}
+		client.Close()
+	}
 }
