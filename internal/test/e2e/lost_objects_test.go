@@ -162,8 +162,8 @@ const readIntactRecords = lossTools + `exits 2 klogfs cat $B a &> /dev/null; exi
 	grep -q "give $skip $B as the source" out
 	serve $skip $B; has 0 $S
 	for n in 45 130; do (klogfs cat --since $((1700000000000 + n)) $S a || test $? = 1) | diff - <(awk "\$1 >= $n" want.a); done
-	exits 3 klogfs restore $skip --exclude wide $B new &> out; has 0 new
-	serve --create target; exits 3 klogfs restore $skip --exclude wide $B $S &> out
+	exits 3 klogfs restore $skip --accept-loss --exclude wide $B new &> out; has 0 new
+	serve --create target; exits 3 klogfs restore $skip --accept-loss --exclude wide $B $S &> out
 	sed -i "/^\(${unsure-}\)$/d" want.*; has 0 $S`
 
 // TestEachLostObject checks that each reader gives exactly the committed records of all other objects. If the newest state can't
@@ -207,7 +207,7 @@ func TestEachLostObject(t *testing.T) {
 				b.want(commit, -1)
 				b.run(lossTools+`exits 2 klogfs cat $skip $B '*' > got 2> out; has 0 $(grep -om 1 -e '--as-of .*Z' out) $B
 					exits 3 klogfs restore $B new 2> out; grep -q 'can be opened is that of --as-of' out
-					exits 3 klogfs restore --json $skip $B new; has 0 new`, "taking that state", `"earlierState":"2`)
+					exits 3 klogfs restore --json $skip --accept-loss $B new; has 0 new`, "taking that state", `"earlierState":"2`)
 			case isLayer:
 				b.want(commits, -1)
 				b.run(lossTools + `exits 2 klogfs cat $skip $B wide > /dev/null 2> out; grep -q 'no earlier state can be opened' out

@@ -47,7 +47,7 @@ func startMirror(t *testing.T, dir string) {
 // checkRestore checks that a new broker would get the records, configurations and groups of a mirror.
 func checkRestore(t *testing.T, dir, backup string) {
 	t.Helper()
-	current.run(t, dir, "klogfs restore "+backup+" restored")
+	current.run(t, dir, "klogfs restore --accept-loss "+backup+" restored") // the samples end within a transaction
 	current.run(t, dir, "klogfs check restored")
 	want, configs := contents{}, restoredConfigs(t, dir)
 	for name, content := range wanted(t, dir, uncommitted) {
