@@ -19,7 +19,7 @@ func CheckMissing(group string, missing []int32, partitions int32, isExact bool)
 	}
 	counts := []int32{partitions}
 	if !isExact && partitions < defaultPartitions { // the last partitions may be on other disks, too
-		counts = []int32{defaultPartitions, partitions}
+		counts = append(counts, defaultPartitions)
 	}
 	for _, count := range counts {
 		number := coordinator.PartitionFor(group, count)

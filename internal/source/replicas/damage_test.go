@@ -2,6 +2,7 @@ package replicas
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 )
 
@@ -254,7 +256,8 @@ func TestOtherReplicaFillsInForBaseOffset(t *testing.T) {
 	}
 }
 
-// TestLostCommits checks that a group gets its commit from an intact replica, and that the log names the group otherwise.
+// TestLostCommits checks that a group gets its commit from an intact replica, and that an error or the log names the group
+// otherwise.
 func TestLostCommits(t *testing.T) {
 	var log []byte
 	for i, group := range []string{"b", "other"} { // "b" belongs to partition 0 of 2
@@ -272,7 +275,10 @@ func TestLostCommits(t *testing.T) {
 	intact, lacking := disk(map[int][]byte{0: log}), disk(map[int][]byte{1: nil})
 	damaged := disk(map[int][]byte{0: fixture.Flip(70)(slices.Clone(log)), 1: nil})
 	fixture.WriteFile(t, filepath.Join(damaged, "recovery-point-offset-checkpoint"), []byte("0\n1\n__consumer_offsets 0 2\n"))
-	for i, dirs := range [][]string{{lacking}, {damaged}, {lacking, intact}, {damaged, intact}} {
+	if _, err := openSet(t, "", logstore.Options{}, lacking).Group("b"); !errors.Is(err, groups.ErrMissingCommits) {
+		t.Errorf("without the partition: got %v", err)
+	}
+	for i, dirs := range [][]string{{damaged}, {lacking, intact}, {damaged, intact}} {
 		var messages fixture.Buffer
 		got, err := openSet(t, "", logstore.Options{Log: messages.Logger()}, dirs...).Group("b")
 		if lost := len(dirs) == 1; err != nil || (got[p0].Offset != 3) != lost || (messages.Count("group=b") > 0) != lost {
