@@ -160,7 +160,6 @@ func restoreIntoDirectories(ctx context.Context, c *cli.Context, opts restore.Op
 	if opts.DryRun {
 		printTimes(stderr, report)
 		printAtUntil(stderr, report, opts.Until, cutsWholeBatches)
-		printTorn(stderr, report)
 		printDefaults(stderr, report)
 		noteDryRun(c)
 		return cmp.Or(err, plannedDamage(report))
