@@ -11,6 +11,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/properties"
+	"klogfs/internal/source/cleanup"
 )
 
 // Keys of a topic's configuration.
@@ -31,8 +32,8 @@ const (
 	differenceKey = "message.timestamp.difference.max.ms"
 )
 
-// anyTime is longer than the age of any record. Kafka 3 takes the largest number for "not set".
-const anyTime = "9223372036854775806"
+// anyTime is longer than the age of any record. klogfs serve knows a restore by that value.
+const anyTime = cleanup.AnyTime
 
 // defaultMaxBatch is Kafka's default for maxBatchKey.
 const defaultMaxBatch = 1<<20 + batch.LogOverhead

@@ -41,11 +41,23 @@ func OfChange(p config.Preview) []Limit {
 	if p.EndsWait { // the limits that the topic has had all along begin to apply, too
 		old = keepAll
 	}
-	limits := append(next.retentionBeyond(old), next.compactionBeyond(old)...)
+	limits := next.retentionBeyond(old)
+	if !isBeingRestored(p.Old) {
+		limits = append(limits, next.compactionBeyond(old)...)
+	}
 	if old.isTiered && !next.isTiered {
 		limits = append(limits, byAge("the end of tiered storage", 0))
 	}
 	return limits
+}
+
+// AnyTime is longer than the age of any record. Kafka 3 takes the largest number for "not set".
+const AnyTime = "9223372036854775806"
+
+// isBeingRestored reports whether klogfs restore holds a topic. It holds compaction back only until it has verified its records,
+// and then gives the topic the settings that the backup has.
+func isBeingRestored(own map[string]string) bool {
+	return own["message.timestamp.before.max.ms"] == AnyTime
 }
 
 // OfPass returns the limits that begin to apply if the user starts retention or compaction for a topic. Only a topic that waits,
@@ -62,9 +74,7 @@ type rules struct {
 	maxAge, maxBytes int64
 	// isAgeUnknown is set if maxAge is 0 because it may be anything.
 	isAgeUnknown bool
-	// compacts is set if the cleaner ever starts by itself.
-	compacts bool
-	isTiered bool
+	isTiered     bool
 }
 
 var keepAll = rules{maxAge: unlimited, maxBytes: unlimited}
@@ -80,7 +90,6 @@ func newRules(defaults config.Server, own map[string]string) rules {
 		r.maxBytes = r.RetentionBytes
 	}
 	r.isAgeUnknown = config.Effective(defaults, own)["retention.ms"].Value == ""
-	r.compacts = r.Compact && (r.MinCleanableRatio < 1 || r.MaxCompactionLagMs != unlimited)
 	r.isTiered = strings.EqualFold(own["remote.storage.enable"], "true")
 	return r
 }
@@ -110,10 +119,10 @@ func (r rules) retentionBeyond(old rules) (limits []Limit) {
 
 // compactionBeyond returns the limits by which the cleaner removes records sooner than under the old rules.
 func (r rules) compactionBeyond(old rules) (limits []Limit) {
-	if !r.compacts {
+	if !r.Compact {
 		return nil
 	}
-	if !old.compacts {
+	if !old.Compact {
 		return []Limit{byAge("compaction", r.MinCompactionLagMs)}
 	}
 	add := func(key string, value any, age int64) {
