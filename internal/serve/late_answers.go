@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"math"
 	"slices"
 	"sync"
 
@@ -44,7 +43,8 @@ type unsyncedBatch struct {
 func (c *conn) mustSync(req *kmsg.ProduceRequest, p *logstore.Partition) bool {
 	const acksAll = -1
 	settings := p.Files().Env.Config.Load()
-	return req.Acks == acksAll && !c.isTemporary && settings.FlushMessages == math.MaxInt64 && settings.FlushMs == math.MaxInt64
+	appendSyncs := settings.FlushMessages == 1
+	return req.Acks == acksAll && !c.isTemporary && !settings.HasOwnFlush && !appendSyncs
 }
 
 // answerAfterSync starts the syncs of some batches, and sends the response when they have ended.

@@ -125,6 +125,16 @@ func TestAcksAllSyncsEachPartition(t *testing.T) {
 	}
 }
 
+// Only a topic's own settings take the place of the sync for acks=all.
+func TestAcksAllSyncsWithServersLimits(t *testing.T) {
+	s := startStore(t, Options{}, "log.flush.interval.ms=3600000", "log.flush.interval.messages=1000")
+	s.createTopic("t", 1)
+	got := s.dial().produce(produceRequest("t", -1, sent(t, nil, false, "a")))
+	if got.ErrorCode != 0 || s.syncedEnd("t-0") != 1 {
+		t.Errorf("%+v, synced up to %d", got, s.syncedEnd("t-0"))
+	}
+}
+
 func TestProduceWithoutSync(t *testing.T) {
 	for _, c := range []struct {
 		acks    int16

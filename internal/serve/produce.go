@@ -45,6 +45,12 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 			switch {
 			case err != nil:
 				c.refuseBatch(req, err, answer)
+			case c.mustSync(req, p):
+				awaited = awaited || p.Files().Awaited()
+				end := c.appendBatch(req, p, sent.Records, answer)
+				if answer.ErrorCode == 0 {
+					unsynced = append(unsynced, unsyncedBatch{p.Files(), end, answer})
+				}
 			case p.Files().Env.Config.Load().FlushMessages < math.MaxInt64 && (len(req.Topics) > 1 || len(t.Partitions) > 1):
 				if !c.syncing.await(c.ctx) {
 					break
@@ -56,10 +62,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 				})
 			default:
 				awaited = awaited || p.Files().Awaited()
-				end := c.appendBatch(req, p, sent.Records, answer)
-				if answer.ErrorCode == 0 && c.mustSync(req, p) {
-					unsynced = append(unsynced, unsyncedBatch{p.Files(), end, answer})
-				}
+				c.appendBatch(req, p, sent.Records, answer)
 			}
 		}
 	}

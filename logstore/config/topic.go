@@ -43,6 +43,8 @@ type Topic struct {
 	// FlushMessages is flush.messages: the log is synced after this number of records. By
 	// default the operating system decides.
 	FlushMessages int64
+	// HasOwnFlush is set if the topic itself has flush.ms or flush.messages.
+	HasOwnFlush bool
 	// FileDeleteDelayMs is file.delete.delay.ms: how long the files of a deleted segment stay
 	// on disk.
 	FileDeleteDelayMs int64
@@ -170,6 +172,7 @@ func NewTopic(server Server, topic map[string]string, codec batch.Codec) Topic {
 		MaxMessageBytes:    number("max.message.bytes"),
 		FlushMs:            number("flush.ms"),
 		FlushMessages:      number("flush.messages"),
+		HasOwnFlush:        topic["flush.ms"] != "" || topic["flush.messages"] != "",
 		FileDeleteDelayMs:  number("file.delete.delay.ms"),
 		Recompress:         values["compression.type"] != "producer",
 		Preallocate:        values["preallocate"] == "true",
