@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/mounted"
+	"klogfs/internal/source/local"
 	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -227,6 +228,11 @@ func (d *offsetsDescriber) rows(
 
 // logEnd returns the log end offset of a partition, or nil if the partition doesn't exist.
 func (d *offsetsDescriber) logEnd(tp logstore.TopicPartition) (*int64, error) {
+	if dirs, isLocal := d.s.(*local.Store); isLocal {
+		if err := dirs.Can.CheckComplete(tp.Topic); err != nil {
+			return nil, err
+		}
+	}
 	var end int64
 	log, err := d.s.Log(d.c.Context, tp)
 	if err == nil {

@@ -48,13 +48,13 @@ func readIncomplete(d disk.FS, dir string) ([]string, error) {
 func incompleteByStatus(d disk.FS, dir string) (topics []string) {
 	var s Status
 	err := readJSON(d, filepath.Join(dir, layout.MirrorStatusFile), &s)
-	if err != nil || s.Selection == nil || !s.UpToDate.IsZero() { // release 0.1.0 says nothing about earlier runs
+	if err != nil || s.Selection == nil { // release 0.1.0 says nothing about earlier runs
 		return nil
 	}
 	for name, p := range s.Partitions {
 		tp, err := layout.ParseTopicPartition(name)
 		isBehind := p.Records > 0 || p.HighWatermark < 0
-		if err == nil && isBehind && !hasEverCaughtUp(d, filepath.Join(dir, name), s.Updated, p.Duration()) {
+		if err == nil && isBehind && !s.hasEverCaughtUp(d, filepath.Join(dir, name), p.Duration()) {
 			topics = append(topics, tp.Topic)
 		}
 	}
@@ -62,16 +62,16 @@ func incompleteByStatus(d disk.FS, dir string) (topics []string) {
 	return slices.Compact(topics)
 }
 
-// hasEverCaughtUp reports whether the lag of a partition counts from another time than the creation of its log. Only catching up
-// changes that time.
-func hasEverCaughtUp(d disk.FS, logDir string, updated time.Time, lag time.Duration) bool {
+// hasEverCaughtUp reports whether a log is older than the last time at which all logs were up to date, or whether its lag counts
+// from another time than its creation. Only catching up changes that time.
+func (s *Status) hasEverCaughtUp(d disk.FS, logDir string, lag time.Duration) bool {
 	const tolerance = 500 * time.Millisecond
 	file, err := d.Stat(filepath.Join(logDir, layout.PartitionMetadataFile))
-	if err != nil || file.ModTime.After(updated) { // a copy may have lost the time
-		return false
+	if err != nil || file.ModTime.After(s.Updated) { // a copy may have lost the time
+		return !s.UpToDate.IsZero()
 	}
-	age := updated.Sub(file.ModTime)
-	return (age - lag).Abs() > tolerance
+	age := s.Updated.Sub(file.ModTime)
+	return !file.ModTime.After(s.UpToDate) || (age-lag).Abs() > tolerance
 }
 
 func readJSON(d disk.FS, path string, v any) error {

@@ -30,6 +30,7 @@ func TestIncompleteTopics(t *testing.T) {
 		"no lag":                 {noList, selected + `"partitions": {"a-0": {"lagSeconds": 60}}`, ""},
 		"behind again":           {noList, selected + `"partitions": {"a-0": {"lagRecords": 5, "lagSeconds": 20}}`, ""},
 		"up to date in the past": {noList, selected + `"upToDate": "2026-12-25T06:59:00Z", ` + sinceCreation, ""},
+		"created since then":     {noList, selected + `"upToDate": "2026-12-25T06:00:00Z", ` + sinceCreation, "a"},
 		"release 0.1.0":          {noList, sinceCreation, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
