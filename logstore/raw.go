@@ -26,14 +26,22 @@ func (p *Partition) RawFiles() ([]raw.File, error) {
 	return files, unlessDirIsGone(err, p.log.Dir)
 }
 
-// checkNothingLost returns an error if our own log has lost records that an earlier copy may have. A program such as
+// checkNothingLost returns an error if a store's log has lost records that an earlier copy may have. A program such as
 // rsync --delete would erase them there, too.
 func (p *Partition) checkNothingLost() error {
-	if lost := p.log.Lost(); lost != nil && p.log.Writable() && !p.log.Env.Mirror {
+	log := p.log
+	lost := log.Lost()
+	switch {
+	case !log.Dir.Marked() || log.Env.Mirror: // these hold only copies of a cluster's records
+	case log.Writable() && lost != nil:
 		return fmt.Errorf("%s had lost the offsets %d to %d when klogfs started: save the copies that may have them, and mount again",
 			p.Name(), lost.From, lost.To-1)
+	case !log.Writable() && len(log.Segments()) == 0 && log.EndOffset() > 0:
+		return fmt.Errorf("%s has lost all its segments: %w", p.Name(), ErrLost)
+	case !log.Writable():
+		return log.LostAt(log.EndOffset())
 	}
-	return p.log.CheckFiles()
+	return log.CheckFiles()
 }
 
 func (p *Partition) rawFiles() ([]raw.File, error) {

@@ -174,7 +174,8 @@ func (c *segmentCheck) checkGap() {
 		return
 	}
 	files, err := c.ListSegments()
-	if err != nil || slices.ContainsFunc(files, func(f segment.File) bool { return f.Base >= c.next && f.Base < s.Next() }) {
+	isBetween := func(f segment.File) bool { return f.Base > s.Base && f.Base >= c.next && f.Base < s.Next() }
+	if err != nil || slices.ContainsFunc(files, isBetween) {
 		return // the segment between was created while the directory was first listed
 	}
 	if s.Next() <= c.LogStartOffset() {

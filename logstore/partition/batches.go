@@ -28,7 +28,7 @@ func (p *Log) SpanFrom(offset, since, size int64) (Span, error) {
 			if err != nil {
 				return Span{}, err
 			}
-			if newest >= since {
+			if newest >= since || s.Size() == 0 { // the reader of an empty segment finds out whether offsets are missing
 				next, bytes, err := s.Span(from, size)
 				return Span{from, next, bytes}, err
 			}

@@ -145,8 +145,16 @@ func (p *Log) locateAt(s *segment.Segment, pos int64, h *batch.Header, offset in
 func (p *Log) Missing(w *segment.Walker) error {
 	s, next := w.Segment, w.Segment.Next()
 	from := max(w.NextOffset, p.LogStartOffset())
-	if complete, zeros := w.Complete(); complete && from < next && (zeros || p.gapless() == 0) {
+	if complete, zeros := w.Complete(); complete && from < next && (zeros || p.neverHadGaps()) {
 		return s.Corruption(w.Stop, fmt.Errorf("offsets %d to %d are missing after it", from, next-1))
 	}
 	return nil
+}
+
+// neverHadGaps reports whether the log is a store's, and its cleaner has removed no records.
+func (p *Log) neverHadGaps() bool {
+	if p.Env.Own {
+		return p.gapless() == 0
+	}
+	return !p.Config().Compact && p.gaplessNow() == 0 // a copy may have cleaned segments that its marker file doesn't know of
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrFileLost is returned if another program has taken records out of our own log.
-var ErrFileLost = errors.New("put the file back, or start klogfs again to go on without its records")
+var ErrFileLost = errors.New("another program has changed the log")
 
 // CheckFile returns ErrFileLost if another program has deleted or truncated the log file of our own segment.
 func (s *Segment) CheckFile() error {
@@ -32,19 +32,20 @@ func (s *Segment) CheckOpenFile() error {
 	defer s.File.Release()
 	opened, err := f.Stat()
 	if err == nil && opened.Inode != named.Inode {
-		return s.fileLost("replaced")
+		return s.fileLost("replaced", "start klogfs again")
 	}
 	return err
 }
 
 func (s *Segment) findFile() (disk.Info, error) {
+	const putBack = "put it back, or start klogfs again to drop its records, also from later copies of raw/"
 	size := s.Size() // first, because an append may follow
 	named, err := s.statLog()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = s.fileLost("deleted")
+		err = s.fileLost("deleted", putBack)
 	case err == nil && named.Size < size:
-		err = s.fileLost("truncated")
+		err = s.fileLost("truncated", putBack)
 	}
 	return named, err
 }
@@ -61,8 +62,8 @@ func (s *Segment) statLog() (disk.Info, error) {
 	return s.Env.Disk.Stat(path)
 }
 
-func (s *Segment) fileLost(how string) error {
-	return s.unlessGone(fmt.Errorf("another program has %s %s: %w", how, s.Path(layout.SuffixLog), ErrFileLost))
+func (s *Segment) fileLost(how, advice string) error {
+	return s.unlessGone(fmt.Errorf("%w: it has %s %s: %s", ErrFileLost, how, s.Path(layout.SuffixLog), advice))
 }
 
 // unlessGone returns nil if the log itself has deleted or replaced the segment meanwhile.

@@ -50,6 +50,12 @@ func (t *segmentText) load() bool {
 	} else if t.covered() == 0 {
 		start = t.logStart()
 	}
+	if t.seg.Sealed() && t.seg.Size() == 0 { // there is nothing to measure, but offsets may be missing
+		w := t.seg.Walk(0)
+		w.Next()
+		t.addMissing(t.views.Log.Missing(w))
+		w.Close()
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.loaded && t.index.Covered() == 0 { // if another call was faster, readers may know positions

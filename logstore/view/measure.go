@@ -48,9 +48,8 @@ func (t *segmentText) measure(ctx context.Context, most int64, all bool, allowed
 	if err != nil {
 		return err
 	}
-	// An empty segment is measured once, too, because offsets may be missing after it.
-	first := t.load() && readable == 0
-	for end := t.covered() + most; first || t.covered() < min(end, readable) && !t.hasEnded(); first = false {
+	t.load()
+	for end := t.covered() + most; t.covered() < min(end, readable) && !t.hasEnded(); {
 		if err := t.measureSpans(ctx, readable, end, all, allowed); err != nil {
 			return err
 		}
