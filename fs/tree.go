@@ -69,7 +69,7 @@ func Tree() []Part {
 			file("groups/<group>/<p>/lag", "How many records the group is behind."),
 			file("<p>/log-start-offset", "The first offset. With `--allow-delete`, write an offset to delete the records before it."),
 			logDirFile("control",
-				"Write `clean` to apply retention now, or `compact` to compact topics now. If records would go, that needs `--allow-delete`."),
+				"Write `clean` to apply retention now, or `compact` to compact topics now."),
 		}},
 		{"Status and backups", []File{
 			file("README", "Commands to try."),

@@ -106,7 +106,7 @@ func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
 
 func hintCreate(err error, dirs []string) error {
 	if (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, logdir.IsUnused) {
-		return fmt.Errorf("%w; --create makes a new store there, and --temporary needs no LOGDIR", err)
+		return fmt.Errorf("%w; if it is on another disk, mount that first; --create makes a new store there, and --temporary needs no LOGDIR", err)
 	}
 	return err
 }

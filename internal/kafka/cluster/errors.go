@@ -128,7 +128,8 @@ func (c *Client) explainDial(address string, err error) error {
 	case isOp && op.Op == "dial":
 		return fmt.Errorf("%w: check the address, and that the broker runs", err)
 	case wire.IsHangUp(err):
-		return fmt.Errorf("%w: if that is a broker's port, it may need %s %s", err, c.config.Alternatives(), inConfigFile)
+		return fmt.Errorf("%w: if that is a broker's port, it may need %s %s; klogfs serve also closes the connections of other users",
+			err, c.config.Alternatives(), inConfigFile)
 	}
 	return fmt.Errorf("%w: check that this is a broker's port, and security.protocol %s", err, inConfigFile)
 }

@@ -73,8 +73,8 @@ func translate(err error, name string, own meanings) error {
 // translateDeletion is like translate, for the error of a deletion.
 func (m *Mount) translateDeletion(err error, name string, own meanings) error {
 	if errors.Is(err, syscall.EPERM) && !m.status.AllowDelete {
-		const reason = "%s: the mount %s deletes nothing: mount it again with --allow-delete, or give its source instead"
-		return &refusal{fmt.Sprintf(reason, name, m.name), err}
+		const reason = "the mount %s deletes nothing: mount it again with --allow-delete, or give its source instead"
+		return &refusal{fmt.Sprintf(reason, m.name), err}
 	}
 	return translate(err, name, own)
 }

@@ -205,7 +205,7 @@ func TestTransactionLeftInStore(t *testing.T) {
 	mounted := func(flags, line string) string {
 		return "klogfs mount --daemon -c log.retention.ms=-1 " + flags + " data mnt 2> /dev/null; (cd mnt/t-0 2> /dev/null; " + line + "); klogfs umount mnt"
 	}
-	mustRun(t, dir, mounted("", "mkdir mnt/t-0 mnt/t-1; cd mnt/t-0; echo a > write; cat ../../left > write.batch; echo b > write"))
+	mustRun(t, dir, mounted("--create", "mkdir mnt/t-0 mnt/t-1; cd mnt/t-0; echo a > write; cat ../../left > write.batch; echo b > write"))
 	checkOutput(t, dir, mounted("--read-only", "cat values"), "a\nb")
 	checkOutput(t, dir, mounted("", "cat values ../topics/t/values; cat ../../marker > write.batch; wc -l < values"), "a\na\n3")
 	checkOutput(t, dir, "rm -r data/t-1; klogfs cat --group g --commit data t 2>&1 | grep -c 'the store lacks t-1'; ls -d data/t-*", "1\ndata/t-0")

@@ -139,7 +139,7 @@ func (c *testCluster) checkUnknownEnd(m *mount, topic string, visible []byte) {
 		}
 		return nil
 	})
-	checkEqual(c.t, "values of a mirror", newMount(c.t, mirror.dir).read(topic+"-0", "values"), visible)
+	checkEqual(c.t, "values of a mirror", newMount(c.t, mirror.dir, "--accept-loss").read(topic+"-0", "values"), visible)
 }
 
 // electFirst changes the order of the replicas of partition 0, and makes the first one the leader.

@@ -28,7 +28,7 @@ func testClusterActiveGroup(t *testing.T, c *testCluster) {
 		}
 		return member.CommitRecords(ctx, first)
 	})
-	m := c.mountWithTimeout(endlessTimeout)
+	m := c.mountWithTimeout(endlessTimeout, "--allow-delete")
 	checkCommits := func(when string, want map[string]int64) {
 		t.Helper()
 		if got := c.commits(group); !maps.Equal(got, want) {
