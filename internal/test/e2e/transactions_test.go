@@ -261,7 +261,7 @@ func TestIsolationLevelsShareOnlyTheSameText(t *testing.T) {
 func TestKeysBehindOpenTransaction(t *testing.T) {
 	require(t, "/dev/fuse", "bash", "flock")
 	t.Parallel()
-	point := mount(t, "--create", filepath.Join(t.TempDir(), "data"))
+	point := mount(t, "--create", "--allow-delete", filepath.Join(t.TempDir(), "data"))
 	mustRun(t, point, "klogfs topic create . t --config cleanup.policy=compact --config retention.ms=-1; echo 41 > topics/t/keys/visits; echo old > topics/t/keys/gone")
 	opts := batch.BuilderOptions{Transactional: true, Producer: &batch.Producer{ID: 7}}
 	fixture.WriteFile(t, point+"/t-0/write.batch", testbatch.New(t, opts, func(b *batch.Builder) {

@@ -86,7 +86,7 @@ wrong() { # usage: wrong MESSAGE ARGUMENT...
 wrong '^klogfs: --allow-other needs the line user_allow_other in /etc/fuse.conf' mount --allow-other new mnt
 wrong '^klogfs: --allow-other needs the line user_allow_other in /etc/fuse.conf' mount -o allow_other new mnt
 wrong "no write access to $1: permission denied" mount new $1
-wrong "as root, create it for this user: install -d -o nobody $1/new" mount $1/new mnt
+wrong "as root, create it for this user: install -d -o nobody $1/new" mount --create $1/new mnt
 wrong 'permission denied: run as root, or let this user read it' mount --read-only $1/closed mnt
 wrong 'permission denied: run as root, or let this user read it' check $1/closed
 wrong 'permission denied: run as root, or mount with --read-only' mount $1/open mnt
