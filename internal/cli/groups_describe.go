@@ -9,8 +9,8 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
-	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/local"
+	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
