@@ -46,7 +46,7 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 	}
 	if open.IsCluster(name) {
 		return open.Address{Cluster: name}, refuseFlags(c, "is for log directories, not for a cluster",
-			"create", "adopt", "config", "property", "warm", "warm-recent", "warm-rate", "listen")
+			"adopt", "config", "property", "warm", "warm-recent", "warm-rate", "listen")
 	}
 	from := open.Address{LogDirs: open.SplitDirs(name)}
 	if len(from.LogDirs) == 0 {

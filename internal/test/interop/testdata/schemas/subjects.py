@@ -86,7 +86,7 @@ def compare(*source: str) -> None:
 
 @contextmanager
 def mounted(*flags: str) -> Iterator[None]:
-    klogfs("mount", "--daemon", "--log-file=log", *flags, "data", "mnt")
+    klogfs("mount", "--create", "--daemon", "--log-file=log", *flags, "data", "mnt")
     try:
         yield
     finally:
