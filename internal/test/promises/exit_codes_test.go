@@ -52,7 +52,8 @@ klogfs dump-log
 klogfs log-dirs --describe --log-dirs d1,d2
 klogfs log-dirs --log-dirs d1,d2
 klogfs warm --log-dirs d1,d2
-klogfs restore mirror restored
+klogfs restore mirror torn
+klogfs restore --accept-loss mirror restored
 klogfs restore --print-create mirror
 klogfs restore damaged not-restored
 klogfs restore missing not-restored
