@@ -9,7 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
-	"klogfs/internal/source/placement"
+	"klogfs/internal/source/admission"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/produce"
@@ -37,7 +37,7 @@ var errnos = []struct {
 	{logstore.ErrInvalidBatch, syscall.EINVAL},
 	{logstore.ErrInvalidRecord, syscall.EINVAL},
 	{logstore.ErrInvalidLine, syscall.EINVAL},
-	{placement.ErrMissesKey, syscall.EINVAL},
+	{admission.ErrRefused, syscall.EINVAL},
 	{logstore.ErrNotDeletable, syscall.EPERM},
 	{errNeedsAllowDelete, syscall.EPERM},
 	{logstore.ErrDeleted, syscall.ESTALE},

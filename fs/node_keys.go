@@ -3,7 +3,6 @@ package fs
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"sync/atomic"
 	"syscall"
@@ -119,7 +118,6 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	if flags&syscall.O_EXCL != 0 {
 		n.m.creators.Set(f.id, kernel.Thread(ctx).Instance())
 	}
-	n.m.writing.CheckKeys(ctx, n.log, path.Dir(f.path))
 	f.attr(&out.Attr)
 	made := n.NewInode(ctx, f, n.m.nodes.unique(f.id))
 	h, errno := f.handle(ctx, flags|syscall.O_CREAT)
@@ -286,7 +284,9 @@ func (n *keyNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAt
 		return errno
 	}
 	if _, ok := in.GetSize(); ok && f == nil {
-		if errno := n.m.errno("truncate", n.name, n.log.NewValueWriter(n.key).FlushContext(ctx)); errno != 0 {
+		empty := n.log.NewValueWriter(n.key)
+		writing.SetRouter(empty, n.m.writing.NewRouter(n.log, path.Dir(n.path), func() context.Context { return ctx }))
+		if errno := n.m.errno("truncate", n.name, empty.FlushContext(ctx)); errno != 0 {
 			return errno
 		}
 	}
@@ -312,22 +312,10 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 	if err != nil {
 		return nil, 0, n.m.errno("open key", n.name, err)
 	}
-	n.checkSplit()
 	reader := &keyReader{n: n, value: h, memory: memoryShare{of: &n.m.memory}}
 	reader.opener = kernel.Thread(ctx).Process()
 	reader.done = n.m.nodes.read(n.StableAttr())
 	return reader, fuse.FOPEN_DIRECT_IO, 0
-}
-
-// checkSplit warns if a key has values in several partitions, of which its file shows only one.
-func (n *keyNode) checkSplit() {
-	partitions := n.log.PartitionsWithKey(n.key)
-	if len(partitions) > 1 {
-		n.m.warn(path.Dir(n.path), 0, "a key has values in several partitions", fmt.Sprintf(
-			"%.100q is in partitions %d and %d, and its file shows that of %s, which may not be the newest; "+
-				"rm erases all; to prevent this, mount with the --partitioner of the topic's other producers",
-			n.key, partitions[0], partitions[1], n.r.p.TopicPartition()))
-	}
 }
 
 // lookUpAgain returns ESTALE if the key has another record now, so that the kernel looks up the
@@ -348,6 +336,5 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 	if !n.isTemporary(ctx) { // the creator must not delete what another process writes
 		n.m.creators.Remove(n.id)
 	}
-	n.m.writing.CheckKeys(ctx, n.log, path.Dir(n.path))
 	return n.writeNode.Open(ctx, flags)
 }

@@ -21,7 +21,6 @@ func (damagedTopic) Name() string                      { return "t" }
 func (damagedTopic) Writable() bool                    { return true }
 func (damagedTopic) Deleted() bool                     { return false }
 func (damagedTopic) Partitions() []Partition           { return nil }
-func (damagedTopic) PartitionsWithKey([]byte) []int    { return nil }
 func (damagedTopic) NewValueWriter([]byte) ValueWriter { return fakeValueWriter{} }
 
 func (t damagedTopic) FindKey([]byte) (Partition, Record, error) { return t.p, damagedRecord{}, nil }

@@ -10,14 +10,14 @@ import (
 
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/source/recent"
+	"klogfs/logstore"
 )
 
 // newWriting returns the open files of a new mount.
 func (m *Mount) newWriting() *writing.Files {
 	return writing.New(forWriting{m}, writing.Options{
 		WriteBehind: m.opts.WriteBehind, Partitioner: m.info.Partitioner, Releases: &m.releases,
-		Recent: m.recent, RecentOfPartitions: recent.NewReader(m.can.Source),
+		Recent: m.recent,
 	})
 }
 
@@ -52,6 +52,24 @@ func (w forWriting) Amend(path string, err error, kind, outcome string) {
 // Warn implements writing.Mount.
 func (w forWriting) Warn(path string, line int64, message, detail string) {
 	w.m.warn(path, line, message, detail)
+}
+
+// Note implements writing.Mount.
+func (w forWriting) Note(path, message, detail string) {
+	w.m.log.Info(message, slog.String("name", path), slog.String("cause", detail))
+	w.m.errors.add(path+message, fmt.Sprintf("%s: note: %s: %s", path, message, detail))
+}
+
+// HasSubject implements writing.Mount.
+func (w forWriting) HasSubject(request context.Context, topic, subject string) (bool, error) {
+	schemas, ok := w.m.opts.Schemas.(schemaEncoder)
+	if !ok {
+		return false, nil
+	}
+	return abandonable(request, w.m, func(context.Context) (bool, error) {
+		latest, err := schemas.Latest(subject, logstore.TopicPartition{Topic: topic})
+		return latest.ID != 0, err
+	})
 }
 
 // NewShare implements writing.Mount.

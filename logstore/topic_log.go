@@ -178,9 +178,8 @@ func (t *TopicLog) KeysStatus() *keys.Status { return t.s.keyIndexes(t.Partition
 // Keys starts a list of all keys.
 func (t *TopicLog) Keys() *keys.List { return t.s.keyIndexes(t.Partitions()).List() }
 
-// FindKey returns the newest record of a key. It first looks in the partition to which the
-// partitioner sends the key, and then in the others. It returns ErrNoRecord if the key has no records,
-// or if the newest one is a tombstone.
+// FindKey returns the newest record of a key. If several partitions have a value, the latest timestamp wins. It returns
+// ErrNoRecord if the key has no records, or if the newest one is a tombstone.
 func (t *TopicLog) FindKey(key []byte) (*Partition, record.Location, error) {
 	parts := t.Partitions()
 	if len(parts) == 0 {
@@ -188,12 +187,6 @@ func (t *TopicLog) FindKey(key []byte) (*Partition, record.Location, error) {
 	}
 	i, l, err := t.s.keyIndexes(parts).Find(key)
 	return parts[i], l, err
-}
-
-// PartitionsWithKey returns the numbers of the partitions in which a key has a value, if there are several. It may miss
-// a value that was just appended.
-func (t *TopicLog) PartitionsWithKey(key []byte) []int {
-	return t.s.keyIndexes(t.Partitions()).PartitionsWithKey(key)
 }
 
 // DeleteKey appends a tombstone for a key to each partition that has it. It returns ErrNoRecord if

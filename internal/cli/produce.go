@@ -49,7 +49,7 @@ func produceFlags() []cli.Flag {
 			&cli.StringFlag{Name: "key-separator", Aliases: []string{"K"}, Usage: "split each line into key and value at the first `TEXT`"},
 			boolFlag("empty-as-null", "store an empty key or value as null", "Z"),
 			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record"},
-			boolFlag("force", "take input that looks wrong, such as a binary file"),
+			boolFlag("force", "store what looks wrong: old records, values without their schema"),
 		),
 		group("Destination",
 			&cli.StringFlag{Name: "topic", Usage: "store in `TOPIC`, in place of the argument"},
@@ -89,7 +89,7 @@ func produceAction(c *cli.Context) error {
 	}
 	opts.Topic = topic
 	store.Topics = func(name string) bool {
-		return name == topic || opts.Syntax.Format.Decodes() && name == c.String("schemas-topic")
+		return name == topic || name == c.String("schemas-topic")
 	}
 	out := newProduceOutput(c, inputs, &opts)
 	warnOfHeaders(&opts)
@@ -121,7 +121,12 @@ func produceAction(c *cli.Context) error {
 			chosen.AvroJSON = c.Bool("avro-json")
 			return chosen
 		}
-		opts.Syntax.Encoder = schemas.NewEncoder(logstore.TopicPartition{Topic: topic}, choice("key"), choice("value"))
+		tp := logstore.TopicPartition{Topic: topic}
+		opts.Syntax.Encoder = schemas.NewEncoder(tp, choice("key"), choice("value"))
+		opts.HasSubject = func(subject string) (bool, error) {
+			latest, err := schemas.Latest(subject, tp)
+			return latest.ID != 0, err
+		}
 		if s.Info().Slow() {
 			daemon.CollectSooner()
 		}

@@ -37,6 +37,7 @@ func newProduceOutput(c *cli.Context, inputs []*load.Input, opts *load.Options) 
 	}
 	opts.Progress = new(load.Progress)
 	opts.Warn = func(message string) { fmt.Fprintf(o.stderr, "klogfs: warning: %s\n", usertext.Escape(message)) }
+	opts.Note = o.note
 	opts.BadLine = func(err error) {
 		const longest = 4 << 10
 		fmt.Fprintf(o.stderr, "klogfs: %s\n", usertext.Escape(usertext.Clip(err.Error(), longest)))

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"klogfs/internal/source/placement"
+	"klogfs/internal/source/admission"
 	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
@@ -26,8 +26,6 @@ type encoder struct {
 	lastBad  *LineError
 	// warned has the kinds of warnings that were given.
 	warned map[string]bool
-	// areSchemasChecked is set once that check has begun, or the first lines haven't needed it.
-	areSchemasChecked bool
 }
 
 // run returns at the end of the inputs, or when it has sent all that comes before an error.
@@ -58,11 +56,11 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 	for step := len(c.text); len(c.text) > 0; step *= 2 {
 		head, tail := c.cut(c.endOfLine(step))
 		at, cause, err := e.sendGood(ctx, head)
+		if (err != nil || cause != nil) && ctx.Err() != nil { // the line may have been waiting for the cluster
+			return ErrInterrupted
+		}
 		if err != nil {
 			return err
-		}
-		if cause != nil && ctx.Err() != nil { // the line may have been waiting for the cluster
-			return ErrInterrupted
 		}
 		if cause != nil {
 			_, bad := c.cut(at)
@@ -80,7 +78,6 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 // sendGood sends the lines before the first bad one, and returns where that begins. If all are good, the chunk's text
 // may be overwritten at once.
 func (e *encoder) sendGood(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
-	e.checkSchemas(c)
 	most := mostLines(e.opts.Syntax.Headers, e.buffers.size)
 	for done := 0; ; {
 		part, rest := c.cutAfter(most)
@@ -116,7 +113,6 @@ func (e *encoder) send(ctx context.Context, c chunk) error {
 	for _, w := range c.encoded.Warnings() {
 		e.warnAt(c, w)
 	}
-	e.areSchemasChecked = true
 	if ctx.Err() != nil {
 		c.encoded.Release()
 		return ErrInterrupted
@@ -131,7 +127,7 @@ func (e *encoder) send(ctx context.Context, c chunk) error {
 
 // refuse returns the error of a bad line, unless a dry run can go on after it.
 func (e *encoder) refuse(bad *LineError) error {
-	if !e.opts.DryRun || errors.Is(bad, format.ErrNoSchema) || errors.Is(bad, placement.ErrMissesKey) {
+	if !e.opts.DryRun || errors.Is(bad, format.ErrNoSchema) || errors.Is(bad, admission.ErrRefused) {
 		return bad
 	}
 	if last := e.lastBad; last != nil && last.Line == bad.Line && !bad.inArray {

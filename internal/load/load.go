@@ -29,8 +29,8 @@ type Options struct {
 	KeepPartition bool
 	// DryRun checks all lines, and stores nothing.
 	DryRun bool
-	// Force stores the lines of an input that is no text, such as an archive. It also stores tombstones and values that lack the
-	// schema ID of the topic's others.
+	// Force stores the lines of an input that is no text, such as an archive. It also stores the records that package
+	// admission refuses for their age or their schema.
 	Force bool
 	// AnyCodec lets a mount encode plain lines, with its own codec.
 	AnyCodec bool
@@ -40,6 +40,9 @@ type Options struct {
 	// goroutine, one at a time. They must not be nil.
 	Warn    func(message string)
 	BadLine func(error)
+	// Note tells which partitioner was chosen. HasSubject asks the topic's registry. They must not be nil either.
+	Note       func(message string)
+	HasSubject func(subject string) (bool, error)
 	// Progress is updated while Run runs, unless it is nil.
 	Progress *Progress
 }
@@ -58,8 +61,6 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 		return Result{}, err
 	}
 	oneAtATime(&opts)
-	to.look = newest.NewLook(ctx, opts.Topic)
-	defer to.look.Wait(ctx)
 	newest.AllowPlainJSON(ctx, opts.Syntax.Encoder, opts.Topic)
 	if !opts.Force {
 		newest.GuardHeaders(ctx, opts.Syntax.Encoder, opts.Topic)

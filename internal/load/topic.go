@@ -20,8 +20,6 @@ type topic struct {
 	partitions int
 	// config is the configuration at the last call of choose.
 	config *config.Topic
-	// look is nil if the topic's records aren't compared with the input.
-	look *recent.Look
 }
 
 // openTopic also checks the partition, so that even an empty input finds a mistake.

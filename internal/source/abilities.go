@@ -100,7 +100,6 @@ type KeyedTopic interface {
 	KeysStatus() *keys.Status
 	Keys() *keys.List
 	FindKey(key []byte) (Partition, Record, error)
-	PartitionsWithKey(key []byte) []int
 	DeleteKey(key []byte) error
 }
 

@@ -85,6 +85,7 @@ func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
 	default:
 		return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
 	}
+	p.origin.IsEncoded = !hasValue
 	if e != nil {
 		p.unescaped, err = e.EncodeMissing(p.unescaped, r, p.decoded, hasKey, hasValue)
 	}
@@ -122,7 +123,7 @@ func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 		p.skipSpace()
 		from := p.pos
 		err := p.skipValue()
-		p.partition = bytes.TrimRight(p.line[from:p.pos], " \t\r")
+		p.origin.Partition = bytes.TrimRight(p.line[from:p.pos], " \t\r")
 		return 0, err
 	case "topic", "offset", "timestampType", "leaderEpoch", "tstype", "broker":
 		return 0, p.skipValue()

@@ -18,9 +18,8 @@ type Parser struct {
 	headers   []batch.RecordHeader
 	// decoded is the line's field "decoded".
 	decoded []byte
-	// partition is the line's field "partition".
-	partition []byte
-	ignored   string
+	origin  Origin
+	ignored string
 	// escapes is what the escapes of the line tell about its writer.
 	escapes escapes
 }
@@ -48,7 +47,7 @@ func (p *Parser) Parse(f Format, line []byte, r *ProducerRecord) error {
 func (p *Parser) Trim() {
 	const maxKept = 4 << 20
 	p.line, p.decoded = nil, nil
-	p.partition = nil
+	p.origin = Origin{}
 	clear(p.headers[:cap(p.headers)])
 	if cap(p.headers) > maxKept/64 {
 		p.headers = nil

@@ -20,7 +20,7 @@ type Syntax struct {
 	Headers []batch.RecordHeader
 	// Encoder is for the format Decoded, and for the field "decoded" of JSONL. Without one, that field is ignored.
 	Encoder Encoder
-	// Router, unless it is nil, has the last word on the partition of each line that isn't plain.
+	// Router, unless it is nil, chooses the partitions, and may refuse lines.
 	Router Router
 	// AllowLostBytes takes a record of rpk although it has the escape \ufffd, which rpk prints for each byte that isn't UTF-8.
 	AllowLostBytes bool
@@ -57,7 +57,7 @@ func (p *Parser) ParseAs(s *Syntax, line []byte, r *ProducerRecord) (err error) 
 		p.unescaped = make([]byte, 0, 1<<10) // so that an empty key or value is a part of it, and not nil
 	}
 	p.line, p.pos, p.unescaped, p.headers, p.ignored = usertext.TrimLine(line), 0, p.unescaped[:0], p.headers[:0], ""
-	p.partition = nil
+	p.origin = Origin{IsEncoded: s.Format == Decoded}
 	switch s.Format {
 	case Values:
 		r.Key, r.Value = s.cutKey(line)

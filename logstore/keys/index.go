@@ -208,6 +208,16 @@ func (x *Index) offsetOf(key []byte) (int64, error) {
 	return offset, err
 }
 
+// mayHave is much faster than Find for a key that the log lacks. If the new records can't be read, it goes by the older ones, so
+// that a damaged partition doesn't fail the keys of the others.
+func (x *Index) mayHave(key []byte) bool {
+	if x.next.Load() < x.log.EndOffset() {
+		_, _ = x.read() // Follow logs the error
+	}
+	offset, err := x.offsetOf(key)
+	return err == nil && offset >= 0
+}
+
 // Find returns the newest record of a key. It returns ErrNoRecord if the key has no records, or if
 // the newest one is a tombstone.
 func (x *Index) Find(key []byte) (record.Location, error) {

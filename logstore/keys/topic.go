@@ -3,7 +3,6 @@ package keys
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
@@ -26,41 +25,28 @@ func (t Topic) Await(ctx context.Context) error {
 	return nil
 }
 
-// Find returns the newest record of a key and the number of its partition. It first looks in the
-// partition to which the partitioner sends the key, and then in the others. It returns ErrNoRecord
-// if the key has no records, or if the newest one is a tombstone.
+// Find returns the newest record of a key and the number of its partition. If several partitions have a value, the latest
+// timestamp wins, and then the partition to which the partitioner sends the key. It returns ErrNoRecord if the key has no records,
+// or if the newest one is a tombstone.
 func (t Topic) Find(key []byte) (int, record.Location, error) {
 	home := t.home(key)
 	at := home
-	l, err := t[home].Find(key)
-	for i := 0; i < len(t) && errors.Is(err, layout.ErrNoRecord); i++ {
-		if i != home {
-			at = i
-			l, err = t[i].Find(key)
-		}
-	}
-	return at, l, err
-}
-
-// PartitionsWithKey returns the numbers of the partitions in which a key has a value, if there are several. It may miss
-// a value that was just appended, because it reads no log for a key that one index alone has.
-func (t Topic) PartitionsWithKey(key []byte) (numbers []int) {
+	newest, err := t[home].Find(key)
 	for i, x := range t {
-		offset, err := x.offsetOf(key)
-		if err == nil && offset >= 0 {
-			numbers = append(numbers, i)
+		isMissing := errors.Is(err, layout.ErrNoRecord)
+		if i == home || !isMissing && (err != nil || !x.mayHave(key)) {
+			continue
+		}
+		other, cause := x.Find(key)
+		if errors.Is(cause, layout.ErrNoRecord) {
+			continue
+		}
+		if isMissing || cause != nil || other.Timestamp > newest.Timestamp {
+			at = i
+			newest, err = other, cause
 		}
 	}
-	if len(numbers) > 1 {
-		numbers = slices.DeleteFunc(numbers, func(i int) bool {
-			_, err := t[i].Find(key)
-			return err != nil
-		})
-	}
-	if len(numbers) < 2 {
-		return nil
-	}
-	return numbers
+	return at, newest, err
 }
 
 // home returns the partition to which the partitioner sends a key.
@@ -68,7 +54,7 @@ func (t Topic) home(key []byte) int {
 	return t[0].log.Env.Config.Load().Partitioner.Partition(key, len(t), 0)
 }
 
-// owner returns the partition in which Find finds a key that partition part has.
+// owner returns the one partition that lists a key which partition part has.
 func (t Topic) owner(key []byte, part int) (int, error) {
 	home := t.home(key)
 	if home == part {

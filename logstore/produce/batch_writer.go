@@ -14,6 +14,7 @@ import (
 // safe for concurrent use.
 type BatchWriter struct {
 	hosted
+	routed
 	name   string
 	to     Log
 	budget *batch.Budget
@@ -135,7 +136,7 @@ func (w *BatchWriter) header(start, b []byte) (h batch.Header, whole bool, err e
 	if most := w.to.Encoding().Config.MaxMessageBytes; int64(h.Size()) > most {
 		return h, false, fmt.Errorf("record batch of %d bytes is over max.message.bytes (%d): %w", h.Size(), most, ErrTooLarge)
 	}
-	return h, len(start)+len(b) >= h.Size(), nil
+	return h, len(start)+len(b) >= h.Size(), w.checkAge(&h)
 }
 
 func (w *BatchWriter) refusal(cause error) error {

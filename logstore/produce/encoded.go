@@ -34,12 +34,18 @@ func (e *LineError) Unwrap() error { return e.Err }
 // release the result. If several lines are bad, the *LineError may be about any of them.
 func Encode(s *format.Syntax, lines []byte, partitions []Log, keyless int) (*Encoded, error) {
 	e, err := encodeLines(s, nil, lines, newDestination(partitions, keyless, len(lines)))
-	if input, ok := errors.AsType[*inputError](err); ok {
-		return nil, &LineError{input.end, input.cause}
-	} else if err != nil {
-		return nil, err
+	if err != nil {
+		return nil, asLineError(err)
 	}
 	return &Encoded{e, partitions, len(lines)}, nil
+}
+
+// asLineError returns a *LineError for an *inputError, and other errors as they are.
+func asLineError(err error) error {
+	if input, ok := errors.AsType[*inputError](err); ok {
+		return &LineError{input.end, input.cause}
+	}
+	return err
 }
 
 // Release frees the batches.

@@ -47,6 +47,7 @@ type encoder struct {
 	open bool  // whether a batch has been started
 	// dry is set if the records are only checked. Those that are sure to fit are then not encoded.
 	dry bool
+	age age
 
 	// stored is how many batches the partition has, and err why it may lack the others.
 	stored int
@@ -83,6 +84,7 @@ func (e *encoder) reset(c *config.Topic, now int64) *encoder {
 	e.now, e.open, e.limit = now, false, limitOf(c)
 	e.rules = c.Rules(now)
 	e.dry = false
+	e.age = newAge(c, now)
 	e.stored = 0
 	e.err = nil
 	return e
@@ -236,6 +238,8 @@ func (e *encoder) appendFrom(other *encoder) {
 	e.batches = append(e.batches, other.batches...)
 	e.consumed = append(e.consumed, other.consumed...)
 	e.data = append(e.data, other.data...)
+	e.age.add(other.age.expired, other.age.expiredEnd)
+	e.age.add(other.age.retained, 0)
 }
 
 // resender is a Log that can take batches again which it has not confirmed, and still stores them only once.

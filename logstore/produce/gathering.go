@@ -33,20 +33,27 @@ type waitingLines struct {
 	stored bool
 }
 
+// begin reports whether no other writer is appending. The caller must then append its lines, and call finish.
+func (g *gathering) begin() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	wasBusy := g.busy
+	g.busy = true
+	return !wasBusy
+}
+
 // add adds lines to the waiting ones and blocks until they are stored. start is the beginning of the
 // first line. maxSize is the maximum size of a batch.
 //
-// If no other writer is appending, add returns at once, and alone is true. The caller must then
-// append its lines and call finish. If both results are false, the caller must also append its
-// lines: they didn't fit, or one of the waiting lines is refused or needs a warning.
-func (g *gathering) add(start, lines []byte, maxSize int) (stored, alone bool) {
+// If add returns false, the caller must append its lines: the other writers have finished, the lines didn't fit, or one of the
+// waiting lines is refused.
+func (g *gathering) add(start, lines []byte, maxSize int) (stored bool) {
 	const overhead = 32 // upper bound for a record without its value
 	size := len(start) + len(lines) + overhead*bytes.Count(lines, newline)
 	g.mu.Lock()
 	if !g.busy {
-		g.busy = true
 		g.mu.Unlock()
-		return false, true
+		return false
 	}
 	if g.waiting == nil {
 		g.waiting = &waitingLines{size: batch.HeaderSize, done: make(chan struct{})}
@@ -54,13 +61,13 @@ func (g *gathering) add(start, lines []byte, maxSize int) (stored, alone bool) {
 	w := g.waiting
 	if w.size+size > maxSize {
 		g.mu.Unlock()
-		return false, false
+		return false
 	}
 	w.size += size
 	w.text = append(append(w.text, start...), lines...)
 	g.mu.Unlock()
 	<-w.done
-	return w.stored, false
+	return w.stored
 }
 
 // finish ends an append. If lines wait, it appends them in the background.

@@ -101,31 +101,8 @@ func TestUTF16(t *testing.T) {
 	}
 }
 
-// A timestamp that looks like seconds or a date, or is older than retention.ms, is stored as it is, because a copy must be
-// exact. The first one of a writer gets a warning.
-func TestOddTimestamps(t *testing.T) {
-	for _, c := range []struct {
-		timestamp       int64
-		retention, want string
-	}{
-		{testNow - 1000, "604800000", ""},
-		{-1, "604800000", ""},
-		{testNow / 2, "-1", ""},
-		{testNow / 2, "604800000", "3: the timestamp is older than retention.ms"},
-		{testNow / 1000, "-1", "3: the timestamp looks like seconds, but is stored as milliseconds"},
-		{202612261400, "-1", "3: the timestamp looks like a date, but is stored as milliseconds"},
-	} {
-		p, _ := newProducer(t, map[string]string{"retention.ms": c.retention})
-		w, host := NewLineWriter(p, format.JSONL), &testHost{}
-		w.SetHost(host)
-		line := fmt.Sprintf(`{"value":"v","timestamp":%d}`+"\n", c.timestamp)
-		write(t, w, `{"value":"first"}`+"\n\n"+line+line)
-		write(t, w, line)
-		stored := strings.Count(text(t, p, format.JSONL), fmt.Sprintf(`"timestamp":%d,`, c.timestamp))
-		if got := strings.Join(host.warnings, "|"); got != c.want || stored != 3 {
-			t.Errorf("%d: stored %d times, warnings %q, want %q", c.timestamp, stored, got, c.want)
-		}
-	}
+// The error for a timestamp in the far future names its likely unit.
+func TestTimestampUnit(t *testing.T) {
 	p, _ := newProducer(t, nil)
 	if _, err := NewLineWriter(p, format.JSONL).Write([]byte(`{"value":"v","timestamp":1800000000000000}` + "\n")); err == nil || !strings.Contains(err.Error(), "microseconds") {
 		t.Errorf("microseconds: %v", err)

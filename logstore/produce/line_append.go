@@ -21,16 +21,13 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 	}
 	queue, isBehind := w.host.(hosts.Queueing)
 	if to, ok := w.to.(gatherer); ok && !isBehind && w.mayGather(b[from:]) {
-		// Each writer of a shared batch that fails tries again, so there must be only one batch.
 		p := to.producer()
-		c, g := p.Env.Config.Load(), &p.gatherings[w.syntax.Format]
-		stored, alone := g.add(w.pending, b[from:], int(min(BatchBytes, c.MaxMessageBytes-codecOverhead, c.SegmentBytes-codecOverhead)))
-		if stored {
+		g := &p.gatherings[w.syntax.Format]
+		if g.begin() {
+			defer g.finish(p, w.syntax.Format)
+		} else if w.joins(g, b, from) {
 			w.advance(countLines(b))
 			return len(b), nil
-		}
-		if alone {
-			defer g.finish(p, w.syntax.Format)
 		}
 	}
 	if isBehind {
@@ -60,13 +57,8 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 
 // appendBehind checks lines, and leaves them to the host.
 func (w *LineWriter) appendBehind(ctx context.Context, to hosts.Queueing, b []byte, from int) (int, error) {
-	if !w.areShortValues(b[from:]) {
-		e, err := w.encode(b, from, true)
-		if err != nil {
-			return 0, err
-		}
-		w.warn(&e, b, from, e.size)
-		e.lines.release()
+	if err := w.check(b, from); err != nil {
+		return 0, err
 	}
 	if err := to.Queue(ctx, w.lines+countLines(b[:from])+1, w.pending, b[from:]); err != nil {
 		return 0, err
@@ -103,12 +95,41 @@ func (w *LineWriter) mayGather(lines []byte) bool {
 	return true
 }
 
+// joins adds lines to those of other writers, and reports whether they are stored.
+func (w *LineWriter) joins(g *gathering, b []byte, from int) bool {
+	if w.syntax.Router != nil && w.check(b, from) != nil { // the shared batch has no router
+		return false
+	}
+	// Each writer of a shared batch that fails tries again, so there must be only one batch.
+	c := w.to.Config()
+	return g.add(w.pending, b[from:], int(min(BatchBytes, c.MaxMessageBytes-codecOverhead, c.SegmentBytes-codecOverhead)))
+}
+
+// check returns the error that encode would return.
+func (w *LineWriter) check(b []byte, from int) error {
+	if w.areShortValues(b[from:]) {
+		return w.locate(b, from, inspect(&w.syntax, w.pending, b[from:], 1))
+	}
+	e, err := w.encode(b, from, true)
+	if err != nil {
+		return err
+	}
+	w.warn(&e, b, from, e.size)
+	e.lines.release()
+	return nil
+}
+
 func (w *LineWriter) encode(b []byte, from int, dry bool) (Encoded, error) {
 	e, err := encodeFor(w.to, &w.syntax, w.pending, b[from:], dry)
+	return e, w.locate(b, from, err)
+}
+
+// locate turns an *inputError for b[from:] into the error for a bad line.
+func (w *LineWriter) locate(b []byte, from int, err error) error {
 	if input, ok := errors.AsType[*inputError](err); ok {
-		return e, w.badLine(b[:from+input.end-1], input.cause)
+		return w.badLine(b[:from+input.end-1], input.cause)
 	}
-	return e, err
+	return err
 }
 
 // Encode encodes whole lines for the writer's target, apart from all that is written. The caller must release the result.

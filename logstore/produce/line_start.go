@@ -8,7 +8,6 @@ import (
 
 	"klogfs/internal/base/diagnose"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/format"
 )
 
@@ -54,9 +53,6 @@ func (w *LineWriter) warnOfStart(start []byte) {
 	}
 	for _, found := range all {
 		w.host.Warn(w.lines+countLines(start[:found.End-1])+1, found.Message, found.Advice.Mount)
-	}
-	if host, ok := w.host.(hosts.Comparing); ok {
-		host.CompareWithTopic(&w.syntax, start)
 	}
 }
 

@@ -61,7 +61,7 @@ func NewLineWriter(to Target, f format.Format) *LineWriter {
 // SetEncoder sets the encoder for the format Decoded, and for the field "decoded". Call it before the first write.
 func (w *LineWriter) SetEncoder(e format.Encoder) { w.syntax.Encoder = e }
 
-// SetRouter sets the router for records that may have a key. Call it before the first write.
+// SetRouter sets the router, or none for nil. Call it before the first write.
 func (w *LineWriter) SetRouter(r format.Router) { w.syntax.Router = r }
 
 // Write appends all lines that end in b. If a line is invalid, none of them is stored, and Write

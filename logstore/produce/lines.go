@@ -47,6 +47,9 @@ var linesPool = sync.Pool{New: func() any { return new(encodedLines) }}
 //
 // If a line or a batch is invalid, encodeLines returns an *inputError.
 func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encodedLines, error) {
+	if err := inspect(s, start, lines, to.partitions); err != nil {
+		return nil, err
+	}
 	e := newEncodedLines(s, to)
 	var err error
 	from := 0
@@ -58,6 +61,9 @@ func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encode
 	}
 	if err == nil {
 		err = e.addParallel(lines, from)
+	}
+	if err == nil {
+		err = e.checkAges()
 	}
 	if err != nil {
 		e.release()
@@ -194,7 +200,7 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	}
 	partition, err := e.route(r)
 	if err != nil {
-		return &inputError{end, err}
+		return routerError(end, err)
 	}
 	size := len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
@@ -204,22 +210,19 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	if err := enc.checkRecord(size); err != nil {
 		return &inputError{end, err}
 	}
-	if r.Timestamp != e.to.Now {
-		e.noteTimestamp(r.Timestamp, end)
-	}
+	enc.age.add(r.Timestamp, end)
 	return enc.addRecordAt(r.Timestamp, r, end)
 }
 
 // route returns the partition for the record of the last line.
 func (e *encodedLines) route(r *format.ProducerRecord) (int, error) {
-	chosen := e.to.keyless
-	if r.Key != nil && e.to.partitions > 1 {
-		chosen = e.to.Config.Partitioner.Partition(r.Key, e.to.partitions, chosen)
+	if router := e.syntax.Router; router != nil {
+		return router.Route(r, e.parser.Origin(), e.to.partitions, e.to.keyless)
 	}
-	if e.syntax.Router == nil {
-		return chosen, nil
+	if r.Key == nil {
+		return e.to.keyless, nil
 	}
-	return e.syntax.Router.Route(r, e.parser.Partition(), chosen, e.to.partitions)
+	return e.to.Config.Partitioner.Partition(r.Key, e.to.partitions, e.to.keyless), nil
 }
 
 // mostAtOnce is how many partitions of a mounted cluster get their batches at the same time. Each needs a thread.

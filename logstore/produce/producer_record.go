@@ -11,6 +11,18 @@ import (
 
 // Produce appends a record to the partition for its key. It returns the same errors as Append.
 func Produce(ctx context.Context, to Target, r format.ProducerRecord) error {
+	return produceWith(ctx, to, nil, r)
+}
+
+// route returns the partition that a router chooses, or the target's partitioner if the router is nil.
+func route(to Target, router format.Router, r *format.ProducerRecord, partitions, keyless int) (int, error) {
+	if router != nil {
+		return router.Route(r, format.Origin{}, partitions, keyless)
+	}
+	return to.Config().Partitioner.Partition(r.Key, partitions, keyless), nil
+}
+
+func produceWith(ctx context.Context, to Target, router format.Router, r format.ProducerRecord) error {
 	partitions, keyless, err := to.Choose(len(r.Value))
 	if err != nil {
 		return err
@@ -18,7 +30,10 @@ func Produce(ctx context.Context, to Target, r format.ProducerRecord) error {
 	if len(r.Key) > 0 {
 		keyless = 0 // if the partitioner ignores keys, a lookup of the key begins there
 	}
-	i := to.Config().Partitioner.Partition(r.Key, len(partitions), keyless)
+	i, err := route(to, router, &r, len(partitions), keyless)
+	if err != nil {
+		return fmt.Errorf("append to %s: %w", to.Name(), err)
+	}
 	encoding := partitions[i].Encoding()
 	e := newEncoder(encoding.Config, encoding.Now)
 	defer e.release()

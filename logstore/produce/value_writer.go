@@ -13,6 +13,7 @@ import (
 // not safe for concurrent use.
 type ValueWriter struct {
 	hosted
+	routed
 	to    Target
 	key   []byte
 	value []byte
@@ -49,16 +50,14 @@ func (w *ValueWriter) WriteAt(b []byte, off int64) (int, error) {
 	}
 	at := max(off-w.start, 0)
 	if end := at + int64(len(b)); end > int64(len(w.value)) {
-		err := w.resize(end)
-		if err == nil {
-			err = w.checkRoom()
-		}
-		if err != nil {
-			w.failed = err
-			return 0, err
+		if w.failed = w.resize(end); w.failed != nil {
+			return 0, w.failed
 		}
 	}
 	n := copy(w.value[at:], b)
+	if w.failed = w.check(); w.failed != nil {
+		return 0, w.failed
+	}
 	if c := w.to.Config(); w.trial.due(&c, len(w.value)) {
 		if w.failed = w.trial.try(&c, w.value); w.failed != nil {
 			return 0, w.failed
@@ -128,7 +127,7 @@ func (w *ValueWriter) FlushContext(ctx context.Context) error {
 	if value == nil {
 		value = []byte{}
 	}
-	return Produce(ctx, w.to, format.ProducerRecord{Key: w.key, Value: value})
+	return produceWith(ctx, w.to, w.router, format.ProducerRecord{Key: w.key, Value: value})
 }
 
 // Discard loses the value, because its writer can't finish it. Writes fail until Flush. It returns the error that they
@@ -143,15 +142,19 @@ func (w *ValueWriter) Discard(cause error) error {
 	return w.failed
 }
 
-// checkRoom returns an error that wraps ENOSPC if the value fits on no disk that it may be written
-// to.
-func (w *ValueWriter) checkRoom() error {
+// check returns the error that Flush would return for the value so far, because shells ignore that of close(2). The router may
+// refuse it, or it may fit on no disk that it can be written to.
+func (w *ValueWriter) check() error {
 	parts, _, err := w.to.Choose(0)
 	if err != nil {
 		return err
 	}
 	const anyPartition = -1
-	if i := w.to.Config().Partitioner.Partition(w.key, len(parts), anyPartition); i != anyPartition {
+	i, err := route(w.to, w.router, &format.ProducerRecord{Key: w.key, Value: w.value}, len(parts), anyPartition)
+	if err != nil {
+		return err
+	}
+	if i != anyPartition {
 		parts = parts[i : i+1]
 	}
 	for _, p := range parts {

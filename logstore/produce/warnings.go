@@ -15,8 +15,7 @@ type Warning struct {
 
 // The kinds of warnings. A writer gives one of each.
 const (
-	oddTimestamp = iota
-	ignoredField
+	ignoredField = iota
 	missingSeparator
 	spreadsheetQuotes
 	cutKey

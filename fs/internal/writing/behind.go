@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/recycle"
+	"klogfs/internal/source/admission"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
 )
@@ -76,8 +77,9 @@ type behindHost struct {
 }
 
 // startBehind lets the writes to a file return before their lines are stored. It returns the host for its writer.
-func (h *lines) startBehind() produce.Host {
+func (h *lines) startBehind(router *admission.Router) produce.Host {
 	storing := h.node.NewWriter().(*produce.LineWriter)
+	storing.SetRouter(router.Checked())
 	h.behind = &writeBehind{
 		encode: func(text []byte) (*produce.Encoded, error) {
 			h.prepare(context.Background())

@@ -62,11 +62,22 @@ func (h *lines) Amend(lost *produce.LostLines, outcome string) {
 	h.all.mount.Amend(h.node.Path, lost, kindOfLoss(h.node.Path, lost), outcome)
 }
 
-// Ioctl answers tree.AskFailure, with which klogfs produce learns the cause of an errno.
+// Ioctl answers klogfs produce.
 func (h *handle) Ioctl(_ context.Context, request uint32, _ uint64, _, out []byte) (int32, syscall.Errno) {
-	if request != tree.AskFailure {
-		return 0, syscall.ENOTTY
+	switch request {
+	case tree.AskFailure:
+		return h.tellFailure(out)
+	case tree.SkipChecks:
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		SetRouter(h.w, nil)
+		return 0, 0
 	}
+	return 0, syscall.ENOTTY
+}
+
+// tellFailure writes the cause of the last errno into a buffer.
+func (h *handle) tellFailure(out []byte) (int32, syscall.Errno) {
 	h.failures.mu.Lock()
 	last := h.failures.last
 	h.failures.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
+	"klogfs/internal/source/admission"
 )
 
 // Files has all files of a mount that are open for writing, and the order in which they were opened and written.
@@ -20,9 +21,10 @@ type Files struct {
 	// Writers have just written to a file, and Guests have just opened the file of another user.
 	Writers, Guests Writers
 
-	mount Mount
-	opts  Options
-	shown caller.Events[toldSize]
+	mount  Mount
+	opts   Options
+	topics *admission.Topics
+	shown  caller.Events[toldSize]
 	// inheritedNothing saves most searches of hasTwin: a process inherits files only when it starts.
 	inheritedNothing caller.Events[nodeOpener]
 
@@ -49,7 +51,8 @@ type file struct {
 
 // New returns the Files of a mount.
 func New(mount Mount, opts Options) *Files {
-	return &Files{mount: mount, opts: opts, files: map[gofs.StableAttr]*file{}}
+	topics := &admission.Topics{Records: opts.Recent, Partitioner: opts.Partitioner, Advice: advice}
+	return &Files{mount: mount, opts: opts, topics: topics, files: map[gofs.StableAttr]*file{}}
 }
 
 // Open opens a file with the flags of open(2). It returns ESTALE if the kernel must look up the name again.
@@ -60,8 +63,9 @@ func (all *Files) Open(ctx context.Context, n Node, flags uint32) (Handle, sysca
 	h := all.newHandle(ctx, n, flags)
 	switch w := h.w.(type) {
 	case *keyWriter:
+		h.route()
 		h.kind = newKey(h, w, flags)
-	case source.ValueWriter:
+	case source.ValueWriter: // a blob has no key, and takes any bytes
 		h.kind = newBlob(h, w, flags)
 	default:
 		h.kind = newLines(h)

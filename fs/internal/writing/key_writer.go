@@ -8,6 +8,7 @@ import (
 
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/record"
 )
@@ -19,7 +20,8 @@ type keyWriter struct {
 	log source.KeyedTopic
 	key []byte
 	// h is the open file. Its mu guards the writer.
-	h *handle
+	h      *handle
+	router format.Router
 	// replaces is set once the file has done more than append.
 	replaces bool
 	// hasValue is set once the file has taken the key's value, or needs none.
@@ -58,6 +60,12 @@ func (w *keyWriter) newest() (source.Record, keyRecord, error) {
 
 // SetHost passes the host on.
 func (w *keyWriter) SetHost(host produce.Host) { setHost(w.ValueWriter, host) }
+
+// SetRouter passes the router on.
+func (w *keyWriter) SetRouter(r format.Router) {
+	w.router = r
+	SetRouter(w.ValueWriter, r)
+}
 
 // Discard loses the value.
 func (w *keyWriter) Discard(cause error) error {
@@ -216,6 +224,7 @@ func (w *keyWriter) restart() {
 	_ = w.h.Hold(0) // only growth is refused
 	w.ValueWriter = w.log.NewValueWriter(w.key)
 	w.SetHost(w.h)
+	w.SetRouter(w.router)
 	w.base = keyRecord{}
 	w.replaces = false
 	w.failed = nil

@@ -12,7 +12,6 @@ import (
 
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/logstore/hosts"
-	"klogfs/internal/source/recent"
 	"klogfs/logstore/produce"
 )
 
@@ -21,8 +20,6 @@ type lines struct {
 	*handle
 	// behind is nil unless writes return before their lines are stored.
 	behind *writeBehind
-	// look compares lines with the topic's records. It is nil for batches.
-	look *recent.Look
 
 	// mu guards order and stopped, which fails all later writes.
 	order   writeOrder
@@ -34,7 +31,6 @@ type lineHost interface {
 	produce.Host
 	hosts.Shared
 	hosts.Amending[*produce.LostLines]
-	hosts.Comparing
 }
 
 var (
@@ -47,11 +43,9 @@ var (
 func newLines(common *handle) *lines {
 	h := &lines{handle: common}
 	var host produce.Host = h
-	if w, hasLines := h.w.(*produce.LineWriter); hasLines {
-		h.checkPlacement(w)
-		if h.all.opts.WriteBehind && !h.sync {
-			host = h.startBehind()
-		}
+	router := h.route()
+	if _, hasLines := h.w.(*produce.LineWriter); hasLines && h.all.opts.WriteBehind && !h.sync {
+		host = h.startBehind(router)
 	}
 	setHost(h.w, host)
 	return h
@@ -134,7 +128,6 @@ func (h *lines) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ uint
 
 // Flush ends the last line, unless a process that may continue it has the file open.
 func (h *lines) Flush(ctx context.Context) syscall.Errno {
-	defer h.awaitWarnings(ctx)
 	errno := h.close(ctx, h.endsRecord)
 	behind := h.awaitBehindAtClose(ctx)
 	return cmp.Or(errno, behind)

@@ -27,6 +27,10 @@ type Mount interface {
 	Amend(path string, err error, kind, outcome string)
 	// Warn reports a write that has succeeded, but is probably a mistake. Without a line, pass 0.
 	Warn(path string, line int64, message, detail string)
+	// Note reports a choice that klogfs has made for a writer.
+	Note(path, message, detail string)
+	// HasSubject reports whether the registry of a topic has a subject. A signal to the caller of the request ends the wait.
+	HasSubject(request context.Context, topic, subject string) (bool, error)
 	// NewShare returns an empty share of the memory for open files. If it is unlimited, it may exceed that while others are small.
 	NewShare(unlimited bool) Share
 	// UniqueNode returns the identity of a node that no lookup has got yet.
@@ -46,9 +50,8 @@ type Options struct {
 	// WriteBehind lets a write of lines return before they are stored.
 	WriteBehind bool
 	Partitioner partitioner.Partitioner
-	// Recent finds the newest records for the files of topics. The files of partitions have another reader: people fill those
-	// one after another, and a reader remembers only what it has found first.
-	Recent, RecentOfPartitions *recent.Reader
+	// Recent reads the records with which new ones are compared.
+	Recent *recent.Reader
 	// Releases gets the files that others must wait for.
 	Releases *kernel.Releases
 }

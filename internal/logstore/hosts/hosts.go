@@ -2,11 +2,7 @@
 // so a host should assert them: a wrong name would switch one off in silence.
 package hosts
 
-import (
-	"context"
-
-	"klogfs/logstore/format"
-)
+import "context"
 
 // Shared is the host of a file that several programs write, one after the other.
 type Shared interface {
@@ -25,10 +21,4 @@ type Amending[Loss error] interface {
 type Queueing interface {
 	// Queue takes a copy of whole lines. The first one has a number, and begins with start.
 	Queue(ctx context.Context, number int64, start, lines []byte) error
-}
-
-// Comparing is a host that knows what records the topic has.
-type Comparing interface {
-	// CompareWithTopic gets the first lines before they are stored, and may warn of them.
-	CompareWithTopic(s *format.Syntax, start []byte)
 }

@@ -83,6 +83,9 @@ func (m *Mount) configOf(st *tree.TopicStatus) *config.Topic {
 	if values["message.timestamp.after.max.ms"] == "" {
 		c.TimestampAfterMaxMs = math.MaxInt64
 	}
+	if values["retention.ms"] == "" {
+		c.RetentionMs = -1
+	}
 	return &c
 }
 

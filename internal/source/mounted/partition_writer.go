@@ -81,6 +81,7 @@ func (f *partitionWriter) open(name string) (file *os.File, err error) {
 	if err != nil {
 		return nil, translate(err, f.tp.String(), nil)
 	}
+	_, _ = system.Ask(file, tree.SkipChecks, []byte{0}) // without that, the mount only checks them again
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.written, f.files[name] = append(m.written, file), file

@@ -134,7 +134,7 @@ func (t *picked) add(records *batch.Records, only logstore.Selection) error {
 			continue
 		}
 		var id schema.ID
-		if wire := schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)); wire != nil && t.keepsAll {
+		if wire := schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)); wire != nil {
 			id = wire.Parse()
 		}
 		t.records = append(t.records, Record{

@@ -18,15 +18,15 @@ import (
 const (
 	// shortWait is how long a writer waits for the records, unless it can't go on without them.
 	shortWait = 5 * time.Second
-	// maxAge is how long the records of a topic are used again.
-	maxAge = time.Minute
-	// emptyAge replaces maxAge if there were no records.
-	emptyAge   = time.Second
+	// The records of a topic are used again for ageFactor times as long as it took to read them, up to maxAge. So a shell loop
+	// spends a hundredth of its time on reading, whatever the source.
+	ageFactor  = 100
+	maxAge     = time.Minute
 	mostTopics = 64
 )
 
 // ErrNoAnswer is returned if the source is too slow.
-var ErrNoAnswer = errors.New("no answer")
+var ErrNoAnswer = fmt.Errorf("reading %w", source.ErrTimeout)
 
 // A Reader reads the newest records of topics, and remembers them for a while: a shell loop opens a file for each line.
 // It is safe for concurrent use.
@@ -36,6 +36,8 @@ type Reader struct {
 
 	mu     sync.Mutex
 	topics *simplelru.LRU[topicEnd, *topic]
+	// retained has the time until which a partition counts as having a record within its retention.
+	retained *simplelru.LRU[logstore.TopicPartition, time.Time]
 }
 
 // topicEnd stands for the newest or the oldest records of a topic.
@@ -61,27 +63,28 @@ type topic struct {
 // NewReader returns a Reader of a source.
 func NewReader(s source.Source) *Reader {
 	topics, _ := simplelru.NewLRU[topicEnd, *topic](mostTopics, nil) // it refuses only a size of 0
-	return &Reader{source: s, topics: topics}
+	retained, _ := simplelru.NewLRU[logstore.TopicPartition, time.Time](mostRetained, nil)
+	return &Reader{source: s, topics: topics, retained: retained}
 }
 
-// Records returns a few of the newest records of a topic, which must not be changed. If the last ones have few keys with values,
-// it adds older ones that do. They were read at most a minute ago. There are none if the user may not read. With an error,
-// there may be some.
-//
-// A caller that depends on the answer gives a time since that isn't zero. Then the records were read at that time or later,
-// an earlier failure doesn't count, and the source's timeout applies.
-func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]Record, error) {
-	return r.find(ctx, name, since, search{needsKeys: true})
+// A Query says what a caller needs of the newest records.
+type Query struct {
+	// NeedsKeys adds older records with keys and values, if the last ones have few.
+	NeedsKeys bool
+	// Since is zero, unless the caller depends on a new answer. Then the records were read at that time or later, an earlier
+	// failure doesn't count, and the source's timeout applies.
+	Since time.Time
 }
 
-// Oldest is like Records, for the first keys of a topic. It returns those that it can read in a short time.
+// Newest returns a few of the newest records of a topic, which must not be changed. There are none if the user may not read.
+// With an error, there may be some.
+func (r *Reader) Newest(ctx context.Context, name string, q Query) ([]Record, error) {
+	return r.find(ctx, name, q.Since, search{needsKeys: q.NeedsKeys})
+}
+
+// Oldest is like Newest, for the first keys of a topic. It returns those that it can read in a short time.
 func (r *Reader) Oldest(ctx context.Context, name string) ([]Record, error) {
 	return r.find(ctx, name, time.Time{}, search{wantsOldest: true})
-}
-
-// records is like Records, but needs only the last records. If it reads the topic, it calls hasEnds as a search does.
-func (r *Reader) records(ctx context.Context, name string, since time.Time, hasEnds func()) ([]Record, error) {
-	return r.find(ctx, name, since, search{hasEnds: hasEnds})
 }
 
 func (r *Reader) find(ctx context.Context, name string, since time.Time, q search) ([]Record, error) {
@@ -138,12 +141,12 @@ func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name strin
 	defer cancel()
 	found, err := q.read(ctx, r, name)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("%w within %v", ErrNoAnswer, limit)
+		err = fmt.Errorf("%w after %v", ErrNoAnswer, limit)
 	}
 	return found, err
 }
 
-// answers reports whether the last result is good enough for a call of Records.
+// answers reports whether the last result is good enough for a call of Newest.
 func (t *topic) answers(since time.Time) bool {
 	switch {
 	case time.Now().After(t.expiry):
@@ -159,10 +162,13 @@ func (t *topic) remember(begun time.Time, found sample, err error) {
 	t.sample = found
 	t.err = err
 	t.isDenied = isDenied(err)
-	t.expiry = time.Now().Add(maxAge)
-	if t.isDenied {
+	age := min(ageFactor*time.Since(begun), maxAge)
+	switch {
+	case t.isDenied:
 		t.err = nil
-	} else if err == nil && len(t.records) == 0 {
-		t.expiry = time.Now().Add(emptyAge)
+		age = maxAge
+	case err == nil && len(t.records) == 0: // the next writer may find the topic filled
+		age = 0
 	}
+	t.expiry = time.Now().Add(age)
 }

@@ -58,7 +58,7 @@ func (s *countingSource) fill(t *testing.T, partitions, records int, prefix stri
 func TestFewRecords(t *testing.T) {
 	s := newSource(t)
 	s.fill(t, 20, 40, "")
-	records, err := NewReader(s).Records(t.Context(), "t", time.Time{})
+	records, err := NewReader(s).Newest(t.Context(), "t", Query{NeedsKeys: true})
 	if err != nil || len(records) != mostPartitions*firstOffsets {
 		t.Fatalf("got %d records, %v", len(records), err)
 	}
@@ -78,10 +78,10 @@ func TestGoesBackForKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := NewReader(s)
-		look := r.NewLook(t.Context(), "t")
-		look.Check(func([]Record) {})
-		look.Wait(t.Context())
-		records, err := r.Records(t.Context(), "t", time.Time{})
+		if _, err := r.Newest(t.Context(), "t", Query{}); err != nil {
+			t.Fatal(err)
+		}
+		records, err := r.Newest(t.Context(), "t", Query{NeedsKeys: true})
 		if err != nil || len(records) != firstOffsets+want {
 			t.Errorf("behind %d tombstones: got %d records, %v", tombstones, len(records), err)
 		}
@@ -91,7 +91,7 @@ func TestGoesBackForKeys(t *testing.T) {
 func TestLongKeys(t *testing.T) {
 	s := newSource(t)
 	s.fill(t, 1, 3, strings.Repeat("k", 2*mostKeyBytes))
-	records, err := NewReader(s).Records(t.Context(), "t", time.Time{})
+	records, err := NewReader(s).Newest(t.Context(), "t", Query{NeedsKeys: true})
 	if err != nil || len(records) != 1 {
 		t.Errorf("got %d records, %v", len(records), err)
 	}
@@ -104,7 +104,7 @@ func TestReadsOnce(t *testing.T) {
 	r := NewReader(s)
 	check := func(step string, since time.Time, reads int, want string) {
 		t.Helper()
-		records, err := r.Records(t.Context(), "t", since)
+		records, err := r.Newest(t.Context(), "t", Query{NeedsKeys: true, Since: since})
 		got := fmt.Sprint(err)
 		for _, record := range records {
 			got += " " + string(record.Key)
@@ -112,6 +112,7 @@ func TestReadsOnce(t *testing.T) {
 		if got != want || s.reads != reads {
 			t.Errorf("%s: got %q after %d reads, want %q after %d", step, got, s.reads, want, reads)
 		}
+		r.topic(topicEnd{name: "t"}).expiry = time.Now().Add(time.Hour) // however slow the test is
 	}
 	begun := time.Now()
 	check("first", time.Time{}, 1, "<nil> old0")
@@ -140,7 +141,7 @@ func TestPrepare(t *testing.T) {
 	<-early.done
 	early.answered = time.Now().Add(time.Hour) // however slow the test is
 	teststore.Put(t, teststore.Partition(t, s.store, "t-0"), "own", "v")
-	records, err := r.Records(t.Context(), "t", time.Time{})
+	records, err := r.Newest(t.Context(), "t", Query{NeedsKeys: true})
 	if err != nil || len(records) != 1 || s.reads != 1 {
 		t.Errorf("got %+v after %d reads, %v", records, s.reads, err)
 	}

@@ -16,12 +16,11 @@ import (
 // These limit what is read of a topic.
 const (
 	mostPartitions = 8
-	// firstOffsets is how many offsets of a partition are read at first. If these have fewer than enoughKeys in all partitions
+	// firstOffsets is how many offsets of a partition are read at first. If these have too few keys in all partitions
 	// together, each further step goes stepFactor times as far back, up to mostOffsets.
 	firstOffsets = 32
 	stepFactor   = 8
 	mostOffsets  = 16384
-	enoughKeys   = 16
 )
 
 // A Record is what is kept of a record.
@@ -32,7 +31,7 @@ type Record struct {
 	IsTombstone bool
 	// HasKeyHeader is set if the schema ID of the key is in a header.
 	HasKeyHeader bool
-	// ValueID is the schema ID of the value, if it has one and is among the last ones of its partition.
+	// ValueID is the schema ID of the value, if it has one.
 	ValueID schema.ID
 	// MayHaveValueID is set if the value seems to have the ID of any registry, wherever the record is.
 	MayHaveValueID bool
@@ -48,8 +47,6 @@ type search struct {
 	wantsOldest bool
 	// reportsDenial makes it an error if the user may not read the topic.
 	reportsDenial bool
-	// hasEnds, unless it is nil, is called when the ends of the logs are known.
-	hasEnds func()
 }
 
 // A sample is the result of a search.
@@ -65,26 +62,32 @@ func (q search) read(ctx context.Context, from *Reader, topic string) (sample, e
 	if err != nil {
 		return sample{}, err
 	}
-	if q.hasEnds != nil {
-		q.hasEnds()
-	}
 	var readers []*logReader
 	for _, log := range choose(ctx, logs) {
 		readers = append(readers, &logReader{log: log})
 	}
+	wanted := enoughKeys(len(logs))
 	if q.wantsOldest {
-		return step(readers, func(r *logReader) error { return r.readStart(ctx) })
+		return step(readers, wanted, func(r *logReader) error { return r.readStart(ctx) })
 	}
 	for depth := int64(firstOffsets); ; depth *= stepFactor {
-		found, err := step(readers, func(r *logReader) error { return r.readBack(ctx, depth) })
+		found, err := step(readers, wanted, func(r *logReader) error { return r.readBack(ctx, depth) })
 		if err != nil || !q.needsKeys || !found.lacksKeys {
 			return found, err
 		}
 	}
 }
 
+// enoughKeys returns how many keys show the partitioner of a topic. With few partitions, more of them fit by chance.
+func enoughKeys(partitions int) int {
+	if partitions == 2 || partitions == 3 {
+		return 64 / partitions
+	}
+	return 16
+}
+
 // step lets all readers read at the same time, and returns all that they have.
-func step(readers []*logReader, read func(*logReader) error) (sample, error) {
+func step(readers []*logReader, wantedKeys int, read func(*logReader) error) (sample, error) {
 	errs := make([]error, len(readers))
 	var wg sync.WaitGroup
 	for i, r := range readers {
@@ -99,7 +102,7 @@ func step(readers []*logReader, read func(*logReader) error) (sample, error) {
 		hasMore = hasMore || r.hasMore
 	}
 	err := cmp.Or(errs...)
-	found.lacksKeys = err == nil && hasMore && keys < enoughKeys
+	found.lacksKeys = err == nil && hasMore && keys < wantedKeys
 	return found, err
 }
 

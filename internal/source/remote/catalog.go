@@ -63,6 +63,8 @@ type Topic struct {
 
 	configured timelimit.Task
 	config     atomic.Pointer[topicConfig]
+	// hasAskedConfig is set when the first request for the configuration has ended, with any result.
+	hasAskedConfig atomic.Bool
 	// batchBytes is the size of new batches. It shrinks if the cluster refuses one.
 	batchBytes atomic.Int64
 	refused    refused.Last

@@ -42,6 +42,7 @@ func (t *Topic) settings() *topicConfig {
 	}
 	c := &topicConfig{Topic: config.NewTopic(nil, nil, t.s.opts.Compression)}
 	c.MaxMessageBytes, c.TimestampAfterMaxMs = mostRecordBytes, math.MaxInt64
+	c.RetentionMs = -1
 	c.Partitioner = t.s.opts.Partitioner
 	t.config.CompareAndSwap(nil, c)
 	return t.config.Load()
@@ -49,15 +50,31 @@ func (t *Topic) settings() *topicConfig {
 
 // freshSettings is like settings, but reads the configuration again if it is old.
 func (t *Topic) freshSettings(ctx context.Context) *topicConfig {
-	t.s.keepFresh(ctx, &t.configured, configAge, configPatience, func(ctx context.Context) {
+	t.refreshSettings(ctx, configPatience)
+	return t.settings()
+}
+
+// prepareSettings is like freshSettings, for a writer. That awaits the first answer, because no cluster refuses a record that its
+// retention will delete at once.
+func (t *Topic) prepareSettings(ctx context.Context) {
+	if t.hasAskedConfig.Load() {
+		t.refreshSettings(ctx, configPatience)
+	} else {
+		t.refreshSettings(ctx, 0)
+	}
+}
+
+// refreshSettings waits up to a time for a new configuration, or for 0 until the request has ended.
+func (t *Topic) refreshSettings(ctx context.Context, patience time.Duration) {
+	t.s.keepFresh(ctx, &t.configured, configAge, patience, func(ctx context.Context) {
 		_, _ = t.readConfig(ctx) // settings works without
 	})
-	return t.settings()
 }
 
 // readConfig asks the cluster for the configuration.
 func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err error) {
 	asked := time.Now()
+	defer t.hasAskedConfig.Store(true)
 	err = t.ask(ctx, func(ctx context.Context, b cluster.Broker) (err error) {
 		c, err = t.s.client.TopicConfig(ctx, b, t.name)
 		return err

@@ -22,7 +22,7 @@ func (t *Topic) Prepare(ctx context.Context) {
 		t.firstProducer.start(t)
 	}
 	t.check(ctx, metadataAge)
-	t.freshSettings(ctx)
+	t.prepareSettings(ctx)
 }
 
 // Config implements produce.Target.

@@ -15,3 +15,6 @@ const (
 	FailureBytes = 8000
 	iocRead      = 2
 )
+
+// SkipChecks is the ioctl(2) that tells an open file that its records were compared with the topic already. Its buffer has one byte.
+const SkipChecks = iocRead<<30 | 1<<16 | 'k'<<8 | 2
