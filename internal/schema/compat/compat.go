@@ -1,7 +1,7 @@
 // Package compat judges whether one schema can read what another has written, as Confluent's registry does.
 //
-// Avro follows the rules of its specification. Protobuf is judged by field numbers and types, and JSON Schema by properties, types,
-// enums and bounds. Any other change of a JSON Schema is an error, and so is a comparison that would take too long.
+// Avro follows the rules of its specification. Protobuf is judged by field numbers and types, and JSON Schema keyword by keyword.
+// A comparison that would take too long is an error.
 package compat
 
 import (
@@ -15,7 +15,7 @@ import (
 	"klogfs/internal/schema/protobuf"
 )
 
-// ErrCannotJudge is returned when two schemas differ in a way that klogfs has no rule for. The error says how.
+// ErrCannotJudge is returned when a schema doesn't parse, or two schemas are too complex to compare.
 var ErrCannotJudge = errors.New("klogfs can't judge the compatibility")
 
 var errTooComplex = errors.New("the schemas are too complex")
@@ -71,6 +71,11 @@ func (f *findings) add(format string, args ...any) {
 	if len(*f) < maxProblems {
 		*f = append(*f, oneLine(fmt.Sprintf(format, args...)))
 	}
+}
+
+func (f *findings) addAll(more findings) {
+	room := maxProblems - len(*f)
+	*f = append(*f, more[:min(room, len(more))]...)
 }
 
 func oneLine(text string) string { return usertext.Escape(usertext.Clip(text, maxText)) }

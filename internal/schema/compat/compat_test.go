@@ -116,9 +116,9 @@ func TestValidate(t *testing.T) {
 
 // A schema's names can't make the result large, or control a terminal.
 func TestProblemsAreShort(t *testing.T) {
-	required := repeat(100, `"<i>`+strings.Repeat("x", 1000)+`"`, ",")
-	const format = `{"properties":{"\u001b":{"required":[%s]}}}`
-	problems, err := Check(parse(schema.JSON, fmt.Sprintf(format, required)), parse(schema.JSON, fmt.Sprintf(format, `"a"`)))
+	properties := repeat(100, `"<i>`+strings.Repeat("x", 1000)+`":{"type":"null"}`, ",")
+	const format = `{"properties":{"\u001b":{"properties":{%s}}}}`
+	problems, err := Check(parse(schema.JSON, fmt.Sprintf(format, properties)), parse(schema.JSON, fmt.Sprintf(format, "")))
 	if err != nil || len(problems) != maxProblems || len(problems[0]) > 2*maxText || strings.Contains(problems[0], "\x1b") {
 		t.Errorf("got %.100q, %v", problems, err)
 	}

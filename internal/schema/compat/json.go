@@ -1,276 +1,220 @@
 package compat
 
 import (
+	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/jsonschema"
 )
 
-// A JSON Schema can read another one if it accepts all of its values. Each kind of value is judged by itself, so a list of types
-// and an anyOf mean the same.
+// Confluent's registry doesn't ask which values a JSON Schema accepts. It compares subschemas of the same form keyword by keyword,
+// and ignores the keywords for which it has no rule. So it refuses some harmless changes, and accepts some that lose values.
+// klogfs stands in for that registry, and does the same.
 //
-//	json_parse.go       checks the limits; json_subschema.go follows the references
-//	json.go             finds the reader's subschema for each of the writer's
-//	json_values.go      compares types, enums and bounds; json_properties.go: the properties of objects
+//	json_parse.go       checks the limits
+//	json_subschema.go   gives each subschema its form, and follows the references
+//	json.go             compares forms, and the branches of allOf, anyOf and oneOf
+//	json_values.go      compares enums, patterns and bounds
+//	json_members.go     compares the properties of objects, and the items of arrays
+//
+// In all of them, r is the reader's subschema, and w is the writer's.
 
-// A comparison may look at mostPairs pairs of subschemas, and at mostMembers of their keywords, properties and values.
-const mostPairs, mostMembers = 100_000, 4 << 20
+// A comparison may look at mostPairs pairs of subschemas, and take mostSteps for their keywords, properties and values.
+const mostPairs, mostSteps = 100_000, 4 << 20
 
+// A jsonJudge compares two schemas. After an error, its results mean nothing.
 type jsonJudge struct {
-	*findings
-	// assumed has the comparisons that have begun and not failed, and order has their order. That ends cycles.
-	assumed map[comparison]bool
-	order   []comparison
-	// nextBranch is for findBranch, by the address of a choice.
-	nextBranch map[string]int
-
-	pairs, members int
+	subschemas map[location]*subschema
+	// results has the problems of each pair. It has none while the pair is compared, which ends cycles.
+	results  map[pair]findings
+	patterns jsonschema.Patterns
+	steps    int
+	err      error
 }
 
-// A comparison without kinds asks whether two subschemas are the same.
-type comparison struct {
-	r, w  *subschema
-	kinds kinds
+type location struct {
+	linked  *jsonschema.Linked
+	address string
 }
+
+type pair struct{ r, w *subschema }
 
 func checkJSON(found *findings, reader, writer *schema.Schema) error {
 	r, w, err := parseBoth(reader, writer, parseJSON)
 	if err != nil {
 		return err
 	}
-	j := jsonJudge{findings: found, assumed: map[comparison]bool{}, nextBranch: map[string]int{}}
-	for _, path := range sharedRoots(asObject(r.Root.JSON), asObject(w.Root.JSON)) {
-		var roots [2]*subschema
-		for i, g := range []*graph{r, w} {
-			place := g.Root
-			for _, step := range path {
-				place = place.Child(step)
-			}
-			if roots[i], err = g.at(place); err != nil {
-				return err
-			}
-		}
-		if err := j.compare(roots[0], roots[1], anyKind); err != nil {
-			return err
-		}
+	j := jsonJudge{subschemas: map[location]*subschema{}, results: map[pair]findings{}}
+	problems := j.compare(j.at(r, r.Root), j.at(w, w.Root))
+	if j.err == nil {
+		found.addAll(problems)
 	}
-	return nil
+	return j.err
 }
 
-// sharedRoots returns the path of the root, and of each definition that both have. Other schemas may refer to these.
-func sharedRoots(r, w object) [][]string {
-	paths := [][]string{nil}
-	for _, keyword := range []string{"definitions", "$defs"} {
-		for _, name := range names(asObject(r[keyword]), nil) {
-			if has(asObject(w[keyword]), name) {
-				paths = append(paths, []string{keyword, name})
-			}
-		}
+func (j *jsonJudge) fail(err error) { j.err = cmp.Or(j.err, err) }
+
+func (j *jsonJudge) spend(steps int) {
+	j.steps += steps
+	if j.steps > mostSteps || len(j.results) > mostPairs {
+		j.fail(errTooComplex)
 	}
-	return paths
 }
 
-// begin reports whether a comparison is new.
-func (j *jsonJudge) begin(c comparison) (isNew bool, _ error) {
-	if j.assumed[c] {
-		return false, nil
+// compare returns the reasons why r can't read what w has written.
+func (j *jsonJudge) compare(r, w *subschema) findings {
+	j.spend(1)
+	found, isKnown := j.results[pair{r, w}]
+	if isKnown || j.err != nil {
+		return found
 	}
-	j.pairs++
-	j.members += c.r.size + c.w.size
-	if j.isExhausted() {
-		return false, errTooComplex
-	}
-	j.assumed[c] = true
-	j.order = append(j.order, c)
-	return true, nil
+	j.results[pair{r, w}] = nil
+	found = j.compareForms(r, w)
+	j.results[pair{r, w}] = found
+	return found
 }
 
-func (j *jsonJudge) isExhausted() bool { return j.pairs > mostPairs || j.members > mostMembers }
+func (j *jsonJudge) reads(r, w *subschema) bool { return len(j.compare(r, w)) == 0 }
 
-// compare checks that r accepts all values of some kinds that w accepts.
-func (j *jsonJudge) compare(r, w *subschema, of kinds) error {
-	of &= w.kinds
-	if of == 0 {
-		return nil
-	}
-	if isNew, err := j.begin(comparison{r, w, of}); !isNew {
-		return err
-	}
+func (j *jsonJudge) compareForms(r, w *subschema) findings {
 	switch {
-	case r.dependsOnOthers() || w.dependsOnOthers():
-		return j.checkSame(r, w)
-	case r.choice == "" && w.choice == "":
-		return j.compareRules(r, w, of)
-	case w.choice != "" && len(w.rules) == 1:
-		for _, branch := range w.branches {
-			if err := j.compare(r, branch, of); err != nil {
-				return err
-			}
-		}
+	case r.form == "$ref":
+		return j.compare(r.branches[0], w)
+	case w.form == "$ref":
+		return j.compare(r, w.branches[0])
+	case r.form == anything, w.form == nothing:
 		return nil
-	case r.choice != "" && len(r.rules) == 1:
-		return j.compareBranches(r, w, of)
-	}
-	return j.compareBeside(r, w, of)
-}
-
-// dependsOnOthers reports whether a keyword applies to what the other subschemas leave.
-func (s *subschema) dependsOnOthers() bool {
-	return has(s.rules, "unevaluatedProperties") || has(s.rules, "unevaluatedItems")
-}
-
-// compareBeside compares the keywords beside a choice, and then the rest.
-func (j *jsonJudge) compareBeside(r, w *subschema, of kinds) error {
-	keywords := slices.Concat(r.beside(), w.beside())
-	// Keywords affect each other, so only those of applications can be taken from a subschema that is built in another way.
-	isStandard := func(keyword string) bool {
-		return r.inner[keyword] != nil || w.inner[keyword] != nil || concerns[keyword] != 0
-	}
-	if r.choice != w.choice && slices.ContainsFunc(keywords, isStandard) {
-		return changed(r, max(r.choice, w.choice))
-	}
-	readersOwn, readersRest := r.split(keywords)
-	writersOwn, writersRest := w.split(keywords)
-	if err := j.compareRules(readersOwn, writersOwn, of); err != nil {
-		return err
-	}
-	return j.compare(readersRest, writersRest, of)
-}
-
-// compareBranches finds a branch of the reader's choice for each kind.
-func (j *jsonJudge) compareBranches(r, w *subschema, of kinds) error {
-	var some, shared kinds
-	for _, branch := range r.branches {
-		shared |= some & branch.kinds
-		some |= branch.kinds
-	}
-	j.reportKinds(r, of&^some)
-	for _, branch := range r.branches {
-		if err := j.compare(branch, w, of&branch.kinds&^shared); err != nil {
-			return err
+	case r.isCombined() && w.isCombined():
+		return j.compareBranches(r, w)
+	case r.form == w.form, r.form == "number" && w.form == "integer":
+		return j.compareKeywords(r, w)
+	case r.isBytes() && w.isBytes():
+		return nil
+	case r.isCombined() && (r.form != "allOf" || len(r.branches) == 1):
+		return j.findReader(r, w)
+	case w.form == "allOf", len(w.branches) == 1:
+		if slices.ContainsFunc(w.branches, func(branch *subschema) bool { return j.reads(r, branch) }) {
+			return nil
 		}
 	}
-	for kind := range (of & shared).each {
-		if !j.findBranch(r, w, kind) {
-			return j.orExhausted(fmt.Errorf("no single branch of %s/%s accepts all of the writer's %s", r.Path(), r.choice, w.Path()))
-		}
-	}
-	return nil
+	return changedForm(r, w)
 }
 
-// findBranch begins after the last one that has fit, because two versions mostly have their branches in the same order.
-func (j *jsonJudge) findBranch(r, w *subschema, kind kinds) bool {
-	first := j.nextBranch[r.Address]
-	for n := range r.branches {
-		i := (first + n) % len(r.branches)
-		if r.branches[i].kinds&kind != 0 && j.accepts(r.branches[i], w, kind) {
-			j.nextBranch[r.Address] = i + 1
+// compareKeywords compares subschemas of the same form.
+func (j *jsonJudge) compareKeywords(r, w *subschema) (found findings) {
+	compareBounds(&found, r, w)
+	switch r.form {
+	case "string":
+		comparePatterns(&found, r, w)
+	case "number", "integer":
+		compareMultiples(&found, r, w)
+	case "enum", "const":
+		j.compareValues(&found, r, w)
+	case "object":
+		j.compareObjects(&found, r, w)
+	case "array":
+		j.compareArrays(&found, r, w)
+	case "not":
+		if !j.reads(j.child(w, "not"), j.child(r, "not")) {
+			found.add("%s/not: the reader excludes more than the writer", r.Path())
+		}
+	}
+	return found
+}
+
+func (s *subschema) isCombined() bool {
+	return s.form == "allOf" || s.form == "anyOf" || s.form == "oneOf"
+}
+
+// isBytes reports whether Kafka Connect has bytes there. Its converter has given decimals different types over time.
+func (s *subschema) isBytes() bool { return s.keywords["connect.type"] == "bytes" }
+
+// describe returns the form for a message. The branches explain an allOf or anyOf that the text doesn't spell out.
+func (s *subschema) describe() string {
+	const mostShown = 4
+	if !s.isCombined() || len(s.branches) > mostShown {
+		return s.form
+	}
+	var forms []string
+	for _, branch := range s.branches {
+		forms = append(forms, branch.form)
+	}
+	return fmt.Sprint(s.form, forms)
+}
+
+func changedForm(r, w *subschema) (found findings) {
+	found.add("%s: the reader has %s, and the writer has %s", r.Path(), r.describe(), w.describe())
+	return found
+}
+
+// findReader looks for a branch of r that reads w.
+func (j *jsonJudge) findReader(r, w *subschema) findings {
+	if slices.ContainsFunc(r.branches, func(branch *subschema) bool { return j.reads(branch, w) }) {
+		return nil
+	}
+	return j.explain(r, w)
+}
+
+// compareBranches compares two combined subschemas. Each branch of the shorter list needs a partner of its own in the other list.
+func (j *jsonJudge) compareBranches(r, w *subschema) findings {
+	readers, writers := len(r.branches), len(w.branches)
+	// With a single branch, the three forms mean the same.
+	readerIsWider := r.form == "anyOf" || readers == 1 && w.form == "allOf" || writers == 1 && (readers == 1 || r.form == "oneOf")
+	demandsMore := readers > writers && r.form == "allOf"
+	offersLess := readers < writers && w.form != "allOf"
+	if r.form != w.form && !readerIsWider || demandsMore || offersLess {
+		return changedForm(r, w)
+	}
+	m := matching{judge: j, readers: r.branches, partners: make([]*subschema, readers)}
+	var unmatched []*subschema
+	for _, branch := range w.branches {
+		if !m.assign(branch, map[int]bool{}) {
+			unmatched = append(unmatched, branch)
+		}
+	}
+	if writers-len(unmatched) >= min(readers, writers) {
+		return nil
+	}
+	return j.explain(r, unmatched[0])
+}
+
+// explain returns the problem that no branch of r is left for w, and the problems of a branch that looks like w.
+func (j *jsonJudge) explain(r, w *subschema) (found findings) {
+	found.add("%s: the reader's %s has no branch for the writer's %s at %s", r.Path(), r.describe(), w.describe(), w.Path())
+	hasSameForm := func(branch *subschema) bool { return branch.form == w.form || branch.form == "$ref" }
+	if i := slices.IndexFunc(r.branches, hasSameForm); i >= 0 {
+		found.addAll(j.compare(r.branches[i], w))
+	}
+	return found
+}
+
+// A matching gives as many of the writer's branches as possible a reader's branch of their own.
+type matching struct {
+	judge   *jsonJudge
+	readers []*subschema
+	// partners has the writer's branch for each of the readers, or nil.
+	partners []*subschema
+}
+
+// assign finds a reader for w. If no free one fits, it moves the partner of another reader, unless that reader was tried already.
+func (m *matching) assign(w *subschema, tried map[int]bool) bool {
+	for i, r := range m.readers {
+		if m.partners[i] == nil && m.judge.reads(r, w) {
+			m.partners[i] = w
+			return true
+		}
+	}
+	for i, r := range m.readers {
+		if m.judge.err != nil || m.partners[i] == nil || !m.judge.reads(r, w) || tried[i] {
+			continue
+		}
+		tried[i] = true
+		if m.assign(m.partners[i], tried) {
+			m.partners[i] = w
 			return true
 		}
 	}
 	return false
-}
-
-func (j *jsonJudge) orExhausted(err error) error {
-	if j.isExhausted() {
-		return errTooComplex
-	}
-	return err
-}
-
-// accepts is like compare, but leaves no trace of a failure.
-func (j *jsonJudge) accepts(r, w *subschema, of kinds) bool {
-	outer, begun := j.findings, len(j.order)
-	j.findings = new(findings)
-	defer func() { j.findings = outer }()
-	if j.compare(r, w, of) == nil && len(*j.findings) == 0 {
-		return true
-	}
-	for _, c := range j.order[begun:] {
-		delete(j.assumed, c)
-	}
-	j.order = j.order[:begun]
-	return false
-}
-
-// standAlone has keywords that affect no other, so a reader without one only accepts more.
-var standAlone = []string{"pattern", "format", "multipleOf", "uniqueItems"}
-
-// compareRules is like compare, for subschemas without a choice.
-func (j *jsonJudge) compareRules(r, w *subschema, of kinds) error {
-	of &= w.ownKinds()
-	j.reportKinds(r, of&^r.ownKinds())
-	of &= r.ownKinds()
-	if of == 0 || len(r.rules) == 0 {
-		return nil
-	}
-	if r.Draft != w.Draft {
-		return changed(r, "$schema")
-	}
-	j.compareEnums(r, w, of)
-	j.compareBounds(r, w, of)
-	for _, keyword := range names(r.rules, w.rules) {
-		if isAboutValues(keyword, r.Draft) || isAboutProperties(keyword, r, w) || of&concernOf(keyword, r, w) == 0 {
-			continue
-		}
-		if !has(r.rules, keyword) && slices.Contains(standAlone, keyword) {
-			continue
-		}
-		if err := j.compareKeyword(keyword, r, w, j.comparerOf(keyword, of)); err != nil {
-			return err
-		}
-	}
-	if of&objectKind == 0 {
-		return nil
-	}
-	return j.compareProperties(r, w)
-}
-
-// comparerOf returns the function for the subschemas of a keyword. Below one such as "not", accepting more values can make the
-// whole schema accept fewer, so nothing may change.
-func (j *jsonJudge) comparerOf(keyword string, of kinds) func(r, w *subschema) error {
-	switch keyword {
-	case "items", "prefixItems", "additionalProperties", "propertyNames":
-		return func(r, w *subschema) error { return j.compare(r, w, anyKind) }
-	case "allOf", "anyOf", "$dynamicRef", "$recursiveRef":
-		return func(r, w *subschema) error { return j.compare(r, w, of) }
-	}
-	return j.checkSame
-}
-
-// checkSame returns an error unless two subschemas have the same rules.
-func (j *jsonJudge) checkSame(r, w *subschema) error {
-	if isNew, err := j.begin(comparison{r: r, w: w}); !isNew {
-		return err
-	}
-	if r.Draft != w.Draft {
-		return changed(r, "$schema")
-	}
-	for _, keyword := range names(r.rules, w.rules) {
-		if err := j.compareKeyword(keyword, r, w, j.checkSame); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// compareKeyword returns an error unless a keyword is the same in r and w, apart from its subschemas.
-func (j *jsonJudge) compareKeyword(keyword string, r, w *subschema, compare func(r, w *subschema) error) error {
-	readers, writers := r.within(keyword), w.within(keyword)
-	isSame := has(r.rules, keyword) == has(w.rules, keyword) && slices.Equal(names(readers, nil), names(writers, nil))
-	if !isSame || readers == nil && !reflect.DeepEqual(r.rules[keyword], w.rules[keyword]) {
-		return changed(r, keyword)
-	}
-	for _, name := range names(readers, nil) {
-		if err := compare(readers[name], writers[name]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func changed(r *subschema, keyword string) error {
-	return fmt.Errorf("%s/%s has changed", r.Path(), keyword)
 }

@@ -24,9 +24,9 @@ var hugeNumber = regexp.MustCompile(`[eE][-+]?\d{4}|\d{400}`)
 // knownDraft keeps a reference from being the metaschema, which could take exponential time.
 var knownDraft = regexp.MustCompile(`^https?://json-schema\.org/(draft-0[467]/|draft/(2019-09|2020-12)/)?schema#?$`)
 
-// parseJSON checks a schema and its limits. The graph is still empty.
-func parseJSON(s *schema.Schema) (*graph, error) {
-	total, dynamicAnchors := 0, 0
+// parseJSON checks a schema and its limits.
+func parseJSON(s *schema.Schema) (*jsonschema.Linked, error) {
+	total := 0
 	for _, r := range slices.Concat(s.References, []schema.Reference{{Text: s.Text}}) {
 		v, err := library.UnmarshalJSON(strings.NewReader(r.Text))
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -38,14 +38,12 @@ func parseJSON(s *schema.Schema) (*graph, error) {
 		if draft, ok := asObject(v)["$schema"].(string); ok && !knownDraft.MatchString(draft) {
 			return nil, fmt.Errorf("the $schema %.100q is not draft 4, 6, 7, 2019-09 or 2020-12", draft)
 		}
-		dynamicAnchors += strings.Count(r.Text, `"$dynamicAnchor"`) + strings.Count(r.Text, `"$recursiveAnchor"`)
 		total += cost(v, 0)
 	}
 	if total > maxJSONCost {
 		return nil, errors.New("the schema has too many subschemas, or too long paths or numbers")
 	}
-	linked, err := jsonschema.Link(s)
-	return &graph{Linked: linked, isDynamic: dynamicAnchors > 1, all: map[string]*subschema{}, isClassified: map[*subschema]bool{}}, err
+	return jsonschema.Link(s)
 }
 
 // cost returns the cost of a value whose path has some bytes.

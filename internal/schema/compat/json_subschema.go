@@ -1,9 +1,7 @@
 package compat
 
 import (
-	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,228 +9,169 @@ import (
 	"klogfs/internal/schema/jsonschema"
 )
 
-// ignored has the keywords that don't restrict values. Names and definitions count only where a $ref uses them.
-var ignored = []string{
-	"title", "description", "$comment", "examples", "default", "deprecated", "readOnly", "writeOnly",
-	"$id", "id", "$anchor", "definitions", "$defs",
-}
-
-// A subschema is a part of a JSON Schema. References can make cycles of them.
+// A subschema is a part of a JSON Schema with a single form. References can make cycles of them.
+//
+// If a JSON object has several forms, such as a type and an enum, it is an allOf with a branch for each. A list of types is an anyOf.
 type subschema struct {
 	jsonschema.Place
-	// rules has the keywords that may restrict values.
-	rules object
-	// inner has the subschemas of each keyword that has some, by their names or numbers. A single one has the name "".
-	inner map[string]map[string]*subschema
-	// choice is "", or a keyword that accepts a value if one of its branches does.
-	choice   string
+	linked *jsonschema.Linked
+	// keywords has those that the draft knows. It may also have the keywords of other forms.
+	keywords object
+	// form is the name of a type, a keyword, anything or nothing.
+	form string
+	// branches has the subschemas of an allOf, anyOf or oneOf, or the target of a $ref.
 	branches []*subschema
-	// kinds has at least those of all values that it accepts.
-	kinds kinds
-	// size is about how much work it is to compare it, without those within it.
-	size int
 }
 
-// A graph has the subschemas of a schema by their addresses.
-type graph struct {
-	*jsonschema.Linked
-	// isDynamic is set if the target of a reference may depend on the way to it.
-	isDynamic bool
-	all       map[string]*subschema
-	// isClassified is false for a subschema while classify works on it.
-	isClassified map[*subschema]bool
+const anything, nothing = "anything", "nothing"
+
+// implyingKeywords has the keywords that give a subschema a form, even without the keyword "type".
+var implyingKeywords = map[string][]string{
+	"string": {"minLength", "maxLength", "pattern", "format"},
+	"number": {"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"},
+	"array":  {"items", "prefixItems", "additionalItems", "unevaluatedItems", "minItems", "maxItems", "uniqueItems", "contains"},
+	"object": {
+		"properties", "patternProperties", "additionalProperties", "unevaluatedProperties", "propertyNames", "required",
+		"minProperties", "maxProperties", "dependencies", "dependentRequired", "dependentSchemas",
+	},
+	"enum":  {"enum"},
+	"const": {"const"},
+	"not":   {"not"},
+	"if":    {"if", "then", "else"},
 }
 
-// at returns the subschema at a place, with all that it uses.
-func (g *graph) at(p jsonschema.Place) (*subschema, error) {
-	var added []*subschema
-	root, err := g.add(p, &added)
-	for i := 0; i < len(added) && err == nil; i++ {
-		err = g.classify(added[i])
+// These have the first and the last draft in which a keyword counts.
+var (
+	firstDraft = map[string]int{
+		"const": 6, "contains": 6, "propertyNames": 6, "if": 7, "then": 7, "else": 7, "prefixItems": 2020,
+		"unevaluatedItems": 2019, "unevaluatedProperties": 2019, "dependentRequired": 2019, "dependentSchemas": 2019,
 	}
-	return root, err
-}
+	lastDraft = map[string]int{"format": 7, "dependencies": 7, "additionalItems": 2019}
+)
 
-func (g *graph) add(p jsonschema.Place, added *[]*subschema) (*subschema, error) {
-	if known := g.all[p.Address]; known != nil {
-		return known, nil
-	}
-	s := &subschema{Place: p, rules: rulesOf(p.JSON), inner: map[string]map[string]*subschema{}}
-	g.all[p.Address] = s
-	*added = append(*added, s)
-	for _, keyword := range names(s.rules, nil) {
-		places, err := g.placesIn(p, keyword)
-		if err != nil {
-			return nil, fmt.Errorf("%s/%s: %w", p.Path(), keyword, err)
-		}
-		if places != nil {
-			s.inner[keyword] = map[string]*subschema{}
-			s.size += 1 + len(places)
-		} else {
-			s.size += sizeOf(s.rules[keyword])
-		}
-		for _, name := range names(places, nil) {
-			s.inner[keyword][name], err = g.add(places[name], added)
-			if err != nil {
-				return nil, err
-			}
-		}
-	}
-	return s, nil
-}
-
-// placesIn returns the subschemas of a keyword, or nil if its value is data.
-func (g *graph) placesIn(p jsonschema.Place, keyword string) (map[string]jsonschema.Place, error) {
-	value := asObject(p.JSON)[keyword]
-	places := map[string]jsonschema.Place{}
-	switch keyword {
-	case "$ref", "$dynamicRef", "$recursiveRef":
-		if g.isDynamic && keyword != "$ref" {
-			return nil, errTooComplex
-		}
-		target, err := g.Target(p, keyword)
-		places[""] = target
-		return places, err
-	case "properties", "patternProperties", "dependentSchemas", "dependencies":
-		for name := range asObject(value) {
-			places[name] = p.Child(keyword).Child(name)
-		}
-	case "allOf", "anyOf", "oneOf", "not", "if", "then", "else", "additionalProperties", "unevaluatedProperties", "propertyNames",
-		"items", "prefixItems", "additionalItems", "unevaluatedItems", "contains":
-		elements, isList := value.([]any)
-		for i := range elements {
-			places[strconv.Itoa(i)] = p.Child(keyword).Child(strconv.Itoa(i))
-		}
-		if !isList {
-			places[""] = p.Child(keyword)
-		}
-	default:
-		return nil, nil
-	}
-	return places, nil
-}
-
-// classify sets the choice and the kinds of a subschema.
-func (g *graph) classify(s *subschema) error {
-	if isDone, hasBegun := g.isClassified[s]; isDone {
-		return nil
-	} else if hasBegun {
-		return fmt.Errorf("%s refers to itself without end", s.Path())
-	}
-	g.isClassified[s] = false
-	s.kinds = s.ownKinds()
-	for _, keyword := range []string{"oneOf", "anyOf", "allOf", "$ref"} {
-		var branches []*subschema
-		var some kinds
-		for i := range len(s.inner[keyword]) {
-			branch := cmp.Or(s.inner[keyword][strconv.Itoa(i)], s.inner[keyword][""])
-			if err := g.classify(branch); err != nil {
-				return err
-			}
-			branches = append(branches, branch)
-			some |= branch.kinds
-		}
-		if len(branches) == 0 {
-			continue
-		}
-		s.kinds &= some
-		if keyword == "$ref" { // up to draft 7, it overrides the keywords beside it
-			s.kinds = some
-		}
-		if len(branches) == 1 || keyword == "anyOf" || keyword == "oneOf" && areDisjoint(branches) {
-			s.choice, s.branches = keyword, branches
-		}
-	}
-	g.isClassified[s] = true
-	return nil
-}
-
-// areDisjoint reports whether no value fits two subschemas, by their kinds or by the values that they list.
-func areDisjoint(all []*subschema) bool {
-	var some, unlisted kinds
-	owners := map[string]*subschema{}
-	for _, s := range all {
-		values, isListed := s.listed(s.kinds)
-		isListed = isListed && !has(s.rules, "$ref")
-		if s.kinds&unlisted != 0 || !isListed && s.kinds&some != 0 {
-			return false
-		}
-		some |= s.kinds
-		if !isListed {
-			unlisted |= s.kinds
-			continue
-		}
-		for _, v := range values {
-			if cmp.Or(owners[spelling(v)], s) != s {
-				return false
-			}
-			owners[spelling(v)] = s
-		}
-	}
-	return true
-}
-
-// sizeOf returns about how many values some JSON has. A long one counts as several.
-func sizeOf(v any) int {
-	size := 1
-	switch v := v.(type) {
-	case string:
-		size += len(v) / 64
-	case json.Number:
-		size += len(v) / 8
-	case []any:
-		for _, element := range v {
-			size += sizeOf(element)
-		}
-	case object:
-		for name, member := range v {
-			size += sizeOf(name) + sizeOf(member)
-		}
-	}
-	return size
-}
-
-// rulesOf returns the keywords of a subschema that may restrict values.
-func rulesOf(v any) object {
-	keywords, isObject := v.(object)
-	if !isObject && v != true { // it is false, or a list in "dependencies"
-		return object{"type": v}
-	}
-	keywords = maps.Clone(keywords)
-	for _, keyword := range ignored {
-		delete(keywords, keyword)
-	}
+// keywordsAt returns the keywords that count at a place.
+func keywordsAt(p jsonschema.Place) object {
+	keywords := maps.Clone(asObject(p.JSON))
+	hasOnlyRef := p.Draft <= 7 && has(keywords, "$ref")
+	maps.DeleteFunc(keywords, func(keyword string, _ any) bool {
+		last, hasLast := lastDraft[keyword]
+		isOfOtherDraft := p.Draft < firstDraft[keyword] || hasLast && p.Draft > last
+		return isOfOtherDraft || hasOnlyRef && keyword != "$ref"
+	})
 	return keywords
 }
 
-// beside returns the keywords beside the choice, if there is one.
-func (s *subschema) beside() []string {
-	if s.choice == "" {
-		return nil
+// at returns the subschema at a place of a schema.
+func (j *jsonJudge) at(linked *jsonschema.Linked, p jsonschema.Place) *subschema {
+	key := location{linked, p.Address}
+	if known := j.subschemas[key]; known != nil {
+		return known
 	}
-	return slices.DeleteFunc(names(s.rules, nil), func(keyword string) bool { return keyword == s.choice })
+	s := &subschema{Place: p, linked: linked, keywords: keywordsAt(p)}
+	j.subschemas[key] = s
+	switch parts := j.partsOf(s); {
+	case p.JSON == false:
+		s.form = nothing
+	case len(parts) == 0:
+		s.form = anything
+	case len(parts) == 1:
+		*s = *parts[0]
+	default:
+		*s = *s.part("allOf", parts...)
+	}
+	return s
 }
 
-// split returns a part with some keywords, and one with the others and the choice.
-func (s *subschema) split(keywords []string) (chosen, rest *subschema) {
-	chosen, rest = new(*s), new(*s)
-	chosen.rules, chosen.choice = object{}, ""
-	rest.rules = maps.Clone(s.rules)
-	for _, keyword := range keywords {
-		if has(s.rules, keyword) {
-			chosen.rules[keyword] = s.rules[keyword]
-			delete(rest.rules, keyword)
+// part returns a subschema with the same place and keywords.
+func (s *subschema) part(form string, branches ...*subschema) *subschema {
+	return &subschema{Place: s.Place, linked: s.linked, keywords: s.keywords, form: form, branches: branches}
+}
+
+// partsOf returns a subschema for each form that the keywords of s have.
+func (j *jsonJudge) partsOf(s *subschema) (parts []*subschema) {
+	targets, err := s.linked.Targets(s.Place)
+	j.fail(err)
+	for _, target := range targets {
+		parts = append(parts, s.part("$ref", j.at(s.linked, target)))
+	}
+	for _, keyword := range []string{"allOf", "anyOf", "oneOf"} {
+		if has(s.keywords, keyword) {
+			parts = append(parts, s.part(keyword, j.distinctBranches(s, keyword)...))
 		}
 	}
-	return chosen, rest
+	var types []*subschema
+	isTyped := map[string]bool{}
+	typeNames, isList := s.keywords["type"].([]any)
+	if !isList {
+		typeNames = []any{s.keywords["type"]}
+	}
+	for _, v := range typeNames {
+		if name, ok := v.(string); ok {
+			types = append(types, s.part(name))
+			isTyped[name] = true
+		}
+	}
+	if isList {
+		types = []*subschema{s.part("anyOf", types...)}
+	}
+	parts = append(parts, types...)
+	isTyped["number"] = isTyped["number"] || isTyped["integer"]
+	isPresent := func(keyword string) bool { return has(s.keywords, keyword) }
+	for _, form := range names(implyingKeywords, nil) {
+		if !isTyped[form] && slices.ContainsFunc(implyingKeywords[form], isPresent) {
+			parts = append(parts, s.part(form))
+		}
+	}
+	return parts
 }
 
-// within returns the subschemas of a keyword.
-func (s *subschema) within(keyword string) map[string]*subschema {
-	if !has(s.rules, keyword) { // split may have removed it
+// distinctBranches returns the subschemas in the list of a keyword. Equal ones count once.
+func (j *jsonJudge) distinctBranches(s *subschema, keyword string) (branches []*subschema) {
+	seen := map[string]bool{}
+	for i, branch := range asList(s.keywords[keyword]) {
+		text := j.textOf(branch)
+		if !seen[text] {
+			seen[text] = true
+			branches = append(branches, j.element(s, keyword, i))
+		}
+	}
+	return branches
+}
+
+// child returns the subschema of a keyword, or nil.
+func (j *jsonJudge) child(s *subschema, keyword string) *subschema {
+	if keyword == "" || !has(s.keywords, keyword) {
 		return nil
 	}
-	return s.inner[keyword]
+	return j.at(s.linked, s.Child(keyword))
+}
+
+// member returns the subschema that a keyword has for a name, or nil.
+func (j *jsonJudge) member(s *subschema, keyword, name string) *subschema {
+	if !has(asObject(s.keywords[keyword]), name) {
+		return nil
+	}
+	return j.at(s.linked, s.Child(keyword).Child(name))
+}
+
+// element returns a subschema in the list of a keyword, or nil.
+func (j *jsonJudge) element(s *subschema, keyword string, i int) *subschema {
+	if keyword == "" || i >= len(asList(s.keywords[keyword])) {
+		return nil
+	}
+	return j.at(s.linked, s.Child(keyword).Child(strconv.Itoa(i)))
+}
+
+// textOf returns the same text for equal JSON values.
+func (j *jsonJudge) textOf(v any) string {
+	const bytesPerStep = 64
+	if j.err != nil {
+		return ""
+	}
+	text, err := json.Marshal(v)
+	j.fail(err)
+	j.spend(1 + len(text)/bytesPerStep)
+	return string(text)
 }
 
 // names returns the names that either map has, in order.

@@ -1,15 +1,25 @@
 package compat
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"klogfs/internal/schema"
 )
 
+// The verdicts in this file are those of Confluent's registry with its default policy, even where they ignore what values are valid.
+
 const (
 	propertyA, propertyB = `"a":{"type":"string"}`, `"b":{"type":"integer"}`
 	bothProperties       = propertyA + "," + propertyB
+
+	anyString, onlyNull = `{"type":"string"}`, `{"type":"null"}`
+
+	draft4    = `"$schema":"http://json-schema.org/draft-04/schema#"`
+	draft7    = `"$schema":"http://json-schema.org/draft-07/schema#"`
+	draft2019 = `"$schema":"https://json-schema.org/draft/2019-09/schema"`
+	draft2020 = `"$schema":"https://json-schema.org/draft/2020-12/schema"`
 )
 
 func open(properties string, keywords ...string) string {
@@ -20,165 +30,211 @@ func closed(properties string, keywords ...string) string {
 	return open(properties, append(keywords, `"additionalProperties":false`)...)
 }
 
+// with adds a keyword to the first object of a schema.
+func with(keyword, text string) string {
+	return strings.Replace(strings.Replace(text, "{", "{"+keyword+",", 1), ",}", "}", 1)
+}
+
+// testEverywhere tests changes of a subschema in each place whose subschemas are compared, in an old draft and a new one.
+func testEverywhere(t *testing.T, changes []change) {
+	const definitions = `"$defs":{"Status":{"type":"string","enum":["new","paid"]},"Text":{"type":"string"}}`
+	var all []change
+	for _, place := range []string{
+		closed(`"p":X`),
+		`{"type":"array","items":{"additionalProperties":X}}`,
+		`{"oneOf":[` + onlyNull + "," + open(`"p":X`) + "," + closed(propertyB) + "]}",
+		`{"type":["object","null"],"properties":{"p":X}}`,
+		open(`"p":{"$ref":"#/definitions/a%20~1b"},"next":{"$ref":"#"}`, `"definitions":{"a /b":X}`),
+	} {
+		for _, draft := range []string{draft7, draft2020} {
+			outer := with(draft+","+definitions, place)
+			for _, c := range changes {
+				c.old = strings.Replace(outer, "X", c.old, 1)
+				c.new = strings.Replace(outer, "X", c.new, 1)
+				all = append(all, c)
+			}
+		}
+	}
+	testChanges(t, schema.JSON, all)
+}
+
 // An open object may lose properties, and a closed one may gain them.
 func TestJSONProperties(t *testing.T) {
 	const a, both, needsB = propertyA, bothProperties, `"required":["b"]`
-	const partly, pattern = `"additionalProperties":{"type":"string"}`, `"patternProperties":{"^b":{"type":"string"}}`
-	testChanges(t, schema.JSON, []change{
-		{"open", open(a), open(both), `no: #: the reader restricts the property "b"`, ok},
+	const partly, pattern = `"additionalProperties":{"type":"number"}`, `"patternProperties":{"^b":{"type":"integer"}}`
+	testEverywhere(t, []change{
+		{"open", open(a), open(both), `no: restricts the property "b"`, ok},
 		{"open, any value", open(a), open(a + `,"b":{"title":"B"},"c":true`), ok, ok},
-		{
-			"moved anchor", open(`"a":{"$ref":"#t"}`, `"definitions":{"A":{"$id":"#t","type":"string"}}`),
-			open(`"a":{"$ref":"#t"}`, `"definitions":{"B":{"$id":"#t","type":"integer"}}`), no, no,
-		},
-		{"open in other words", open(a, `"additionalProperties":{}`), open(a, `"additionalProperties":true`), ok, ok},
+		{"open in other words", open(a), open(a, `"additionalProperties":true`), ok, ok},
+		{"open by an empty schema", open(a), open(a, `"additionalProperties":{}`), no, ok},
 		{"closed", closed(a), closed(both), ok, `no: lacks the property "b"`},
 		{"closed, required", closed(a), closed(both, needsB), `no: requires the property "b"`, no},
 		{"closed, required with a default", closed(a), closed(a+`,"b":{"default":null}`, needsB), ok, no},
 		{"closed, forbidden", closed(a), closed(a + `,"b":false`), ok, ok},
-		{"opened", closed(a), open(both), ok, "no: allows additional properties"},
+		{"opened", closed(a), open(both), ok, "no: additionalProperties: only the reader"},
 		{"newly required", open(both), open(both, needsB), no, ok},
-		{"required without a schema", open(a), open(a, needsB), no, ok},
+		{"required without a schema", open(a), open(a, needsB), ok, ok},
 		{"order", open(both, `"required":["a","b"]`), open(propertyB+","+a, `"required":["b","a"]`), ok, ok},
 		{"named like an annotation", closed(a), closed(a + `,"title":{}`), ok, no},
-		{"partly open", open(a, partly), open(both, partly), `unknown: "b"`, unknown},
-		{"patterns", closed(a, pattern), closed(both, pattern), unknown, unknown},
-		{"a problem beside another change", open(a), open(`"a":{"type":"string","x":1},`+propertyB, needsB), no, unknown},
+		{"partly open", open(a, partly), open(both, partly), "no: the reader has integer, and the writer has number", ok},
+		{"matching pattern", closed(a, pattern), closed(both, pattern), ok, ok},
+		{"other pattern", open(propertyB, pattern), open(both, pattern), ok, `no: lacks the property "a"`},
+		{"without the type", `{"properties":{` + a + "}}", open(a), ok, ok},
 	})
 }
 
-// A nested object is judged only where accepting more values makes the whole schema accept more. Annotations never count.
-func TestJSONNesting(t *testing.T) {
-	const ref, definition = `{"$ref":"#/definitions/d"}`, `"definitions":{"d":X}`
+// A keyword for which Confluent's registry has no rule may come, go and change anywhere, also beside another change.
+func TestJSONIgnoredKeywords(t *testing.T) {
 	var changes []change
-	for outer, verdicts := range map[string][2]string{
-		open(`"p":X`):                                        {ok, "no: #/properties/p: "},
-		`{"items":X}`:                                        {ok, no},
-		`{"items":[{},X]}`:                                   {ok, "no: #/items/1: "},
-		`{"additionalProperties":X}`:                         {ok, no},
-		`{"oneOf":[{"type":"null"},X]}`:                      {ok, no},
-		`{"allOf":[X,{"required":["a"]}]}`:                   {ok, no},
-		`{"anyOf":[{"required":["c"]},X]}`:                   {ok, "unknown: no single branch"},
-		`{"allOf":[X]}`:                                      {ok, no},
-		open(`"p":`+ref, definition):                         {ok, no},
-		open(`"p":X,"next":{"$ref":"#"}`):                    {ok, no},
-		`{"$ref":"r.json"}@r.json X`:                         {ok, "no: r.json#: "},
-		`{"not":X}`:                                          {"unknown: #/not/properties has changed", unknown},
-		`{"if":X,"then":false}`:                              {unknown, unknown},
-		`{"oneOf":[{"type":"object"},X]}`:                    {unknown, unknown},
-		`{"dependencies":{"a":X,"b":["c"]}}`:                 {unknown, unknown},
-		`{"allOf":[X],"unevaluatedProperties":false}`:        {unknown, unknown},
-		`{"not":` + ref + `,` + definition + `}`:             {"unknown: #/definitions/d/properties has changed", unknown},
-		`{"not":{"$ref":"r.json"},"type":"object"}@r.json X`: {unknown, unknown},
+	for _, inner := range []string{
+		`{}`, anyString, `{"type":"string","enum":["a"]}`, `{"type":["integer","null"]}`, `{"$ref":"#/$defs/Status"}`, closed(propertyA),
+		`{"oneOf":[` + onlyNull + "," + anyString + "]}", `{"not":` + anyString + "}",
 	} {
-		with := func(inner string) string { return strings.Replace(outer, "X", inner, 1) }
+		const first = `"connect.index":0,"connect.type":"int16","confluent:tags":["PII"],"example":{"type":"null"},"x-a":1,"title":"A"`
+		const second = `"connect.index":1,"connect.type":"int32","connect.parameters":{"a":"b"},"nullable":true,"deprecated":true,` +
+			`"readOnly":true,"$comment":"c","examples":[1],"default":null,"contentEncoding":"base64","javaType":"B","":[{}]`
 		changes = append(changes,
-			change{outer, with(closed(propertyA)), with(closed(bothProperties)), verdicts[0], verdicts[1]},
-			change{outer, with(closed(propertyA)), with(closed(propertyA, `"description":"new"`)), ok, ok})
+			change{"added to " + inner, inner, with(first, inner), ok, ok},
+			change{"changed in " + inner, with(first, inner), with(second, inner), ok, ok})
+	}
+	indexed := func(name string, i int) string { return fmt.Sprintf(`%q:{"type":"string","connect.index":%d}`, name, i) }
+	testEverywhere(t, append(changes, []change{
+		{"new column", closed(indexed("a", 0)), closed(indexed("b", 0) + "," + indexed("a", 1)), ok, no},
+		{"format", `{"type":"string","format":"date"}`, `{"type":"string","format":"email"}`, ok, ok},
+		{"new format", anyString, `{"type":"string","format":"date"}`, ok, ok},
+		{"condition", `{"if":{"const":1},"then":false}`, `{"if":{"const":2},"then":false}`, ok, ok},
+		{"names", open(""), open("", `"propertyNames":{"maxLength":1}`), ok, ok},
+		{"decimal", `{"type":"string","connect.type":"bytes"}`, `{"type":"number","connect.type":"bytes"}`, ok, ok},
+	}...))
+}
+
+// A schema may name its draft, or another one.
+func TestJSONDrafts(t *testing.T) {
+	text := closed(propertyA+`,"e":{"type":"string","enum":["x"]},"n":{"type":["integer","null"],"minimum":0}`, `"required":["a"]`)
+	const ref, definition = `"$ref":"#/definitions/t"`, `"definitions":{"t":{"type":"string"}}`
+	changes := []change{
+		{"exclusive in draft 4", `{` + draft4 + `,"minimum":1,"exclusiveMinimum":true}`, `{` + draft4 + `,"minimum":1}`, ok, ok},
+		{"const in draft 4", `{` + draft4 + `,"const":1}`, `{` + draft4 + `,"enum":[1,2]}`, no, ok},
+		{"beside a $ref", `{` + ref + "," + definition + "}", `{"maxLength":1,` + ref + "," + definition + "}", ok, ok},
+		{
+			"beside a $ref in 2020-12", `{` + draft2020 + "," + ref + "," + definition + "}",
+			`{` + draft2020 + `,"maxLength":1,` + ref + "," + definition + "}", no, ok,
+		},
+		{"format of a number", `{"type":"integer"}`, `{"type":"integer","format":"int32"}`, no, ok},
+		{"format of a number in 2020-12", `{"type":"integer"}`, `{` + draft2020 + `,"type":"integer","format":"int32"}`, ok, ok},
+		{"tuple", `{"items":[{}],"additionalItems":false}`, `{` + draft2020 + `,"prefixItems":[{},{}],"items":false}`, ok, "no: item 1"},
+		{"dependency", `{"dependencies":{"a":["b","c"]}}`, `{` + draft2020 + `,"dependentRequired":{"a":["b"]}}`, ok, `no: "c"`},
+		{"dependent schema", `{"dependencies":{"a":{"maxLength":1}}}`, `{` + draft2019 + `,"dependentSchemas":{"a":{"maxLength":2}}}`, ok, no},
+		{"kind of dependency", `{"dependencies":{"a":["b"]}}`, `{"dependencies":{"a":{"required":["b"]}}}`, no, no},
+	}
+	for _, draft := range []string{draft4, draft7, draft2019, draft2020} {
+		changes = append(changes, change{draft, text, with(draft, text), ok, ok})
 	}
 	testChanges(t, schema.JSON, changes)
 }
 
-// Types, enums and bounds are judged wherever they stand. In each pair, the second schema accepts more than the first.
+// In each pair, the second subschema reads the first, but not the other way round.
 func TestJSONWiderValues(t *testing.T) {
-	const text, null = `{"type":"string"}`, `{"type":"null"}`
 	var changes []change
 	for _, c := range []struct{ narrow, wide, reason string }{
 		{`{"enum":["a"]}`, `{"enum":["b","a"]}`, `allows "b"`},
-		{`{"const":"a","type":"string"}`, `{"enum":["a","b"],"type":"string"}`, `allows "b"`},
-		{`{"enum":["a"]}`, text, "only the values that it lists"},
-		{`{"enum":[1]}`, `{"enum":[1.0,9007199254740993]}`, "9007199254740993"},
+		{`{"enum":[9007199254740992]}`, `{"enum":[9007199254740992,9007199254740993]}`, "9007199254740993"},
 		{`{"enum":[{"title":"a"}]}`, `{"enum":[{"title":"a"},{"title":"b"}]}`, `{"title":"b"}`},
-		{`{"enum":["ab"]}`, `{"type":"string","minLength":2,"maxLength":2}`, "lists"},
-		{`{"const":true}`, `{"type":"boolean"}`, "allows false"},
-		{text, `{"type":["string","null"]}`, "allows null"},
-		{text, `{"anyOf":[` + text + "," + null + `],"default":null}`, "allows null"},
-		{text, `{"oneOf":[` + null + "," + text + "]}", "allows null"},
-		{`{"type":["string","null"]}`, `{"anyOf":[{"type":"integer"},` + text + "," + null + "]}", "allows integers"},
-		{`{"type":"string","format":"date"}`, `{"anyOf":[{"type":"string","format":"date"},` + null + "]}", "allows null"},
-		{`{"type":"string","connect.index":1}`, `{"oneOf":[` + null + "," + text + `],"connect.index":1}`, "allows null"},
-		{`{"type":"array","items":` + text + "}", `{"anyOf":[{"type":"array","items":` + text + "}," + null + "]}", "allows null"},
-		{`{"$ref":"#/$defs/A"}`, `{"anyOf":[{"$ref":"#/$defs/A"},` + null + "]}", "allows null"},
-		{`{"anyOf":[{"$ref":"#/$defs/A"},{"$ref":"#/$defs/B"}]}`, `{"anyOf":[{"$ref":"#/$defs/B"},{"$ref":"#/$defs/A"},` + null + "]}", "allows null"},
-		{`{"type":"integer"}`, `{"type":"number"}`, "allows fractions"},
-		{`{"type":"integer"}`, `{"anyOf":[{"type":"integer"},{"type":"number"}]}`, "allows fractions"},
+		{`{"type":"string","enum":["a"]}`, `{"type":"string","enum":["a","b"]}`, `allows "b"`},
+		{`{"type":"string","enum":["a"]}`, `{"type":["string","null"],"enum":["a",null]}`, "no branch"},
+		{`{"type":"string","enum":["a"]}`, anyString, "the reader has allOf[string enum], and the writer has string"},
+		{`{"enum":["a"]}`, `{"anyOf":[{"enum":["a"]},` + onlyNull + "]}", "anyOf[enum null]"},
+		{anyString, `{"type":["string","null"]}`, "anyOf[string null]"},
+		{anyString, `{"oneOf":[` + onlyNull + "," + anyString + "]}", "oneOf[null string]"},
+		{`{"$ref":"#/$defs/Text"}`, `{"anyOf":[{"$ref":"#/$defs/Text"},` + onlyNull + "]}", "anyOf"},
+		{`{"type":["string","null"]}`, `{"anyOf":[{"type":"integer"},` + anyString + "," + onlyNull + "]}", "anyOf"},
+		{`{"oneOf":[{"const":1},{"const":2}]}`, `{"oneOf":[{"const":1},{"const":3},{"const":2}]}`, "oneOf"},
+		{`{"anyOf":[{"maximum":1},{"maximum":3}]}`, `{"anyOf":[{"maximum":3},{"maximum":2}]}`, "no branch"},
+		{`{"allOf":[{"maximum":1},{"maxLength":1}]}`, `{"allOf":[{"maxLength":1}]}`, "allOf"},
+		{`{"anyOf":[` + anyString + "]}", `{"oneOf":[` + onlyNull + "," + anyString + "]}", "oneOf"},
+		{`{"type":"integer"}`, `{"type":"number"}`, "the reader has integer"},
 		{`{"minimum":1}`, `{"minimum":0.5}`, "minimum"},
-		{`{"exclusiveMaximum":5}`, `{"maximum":5}`, "maximum"},
-		{`{"type":"integer","exclusiveMinimum":0}`, `{"type":"number","minimum":1}`, "fractions"},
+		{`{"exclusiveMaximum":5}`, `{"exclusiveMaximum":6}`, "exclusiveMaximum"},
+		{`{"multipleOf":0.4}`, `{"multipleOf":0.2}`, "multipleOf"},
 		{`{"maxLength":5}`, `{"maxLength":6}`, "maxLength"},
-		{`{"minLength":1}`, `{"minLength":0}`, "minLength"},
+		{`{"type":"string","pattern":"a"}`, anyString, "pattern"},
 		{`{"minItems":1,"maxItems":2}`, `{"maxItems":3}`, "minItems"},
-		{`{"maxProperties":1}`, `{}`, "maxProperties"},
-		{`false`, `true`, "the writer allows"},
+		{`{"uniqueItems":true}`, `{"uniqueItems":false}`, "uniqueItems"},
+		{`{"type":"array","items":` + anyString + "}", `{"type":"array"}`, "items: only the reader"},
+		{`{"maxProperties":1}`, `{}`, "the writer has anything"},
+		{`{"not":{"enum":[1,2]}}`, `{"not":{"enum":[1]}}`, "excludes more"},
 	} {
-		for _, place := range []string{
-			`"properties":{"p":X}`, `"items":{"additionalProperties":X}`, `"anyOf":[{"type":"array","items":X},` + null + "]",
-			`"properties":{"p":{"$ref":"#/definitions/a%20~1b"},"next":{"$ref":"#"}},"definitions":{"a /b":X}`,
-			`"properties":{"p":X,"q":{"oneOf":[{"$ref":"#/$defs/A"},{"$ref":"#/$defs/B"}]}}`,
-		} {
-			outer := `{"$defs":{"A":` + closed(propertyA) + `,"B":` + closed(propertyB) + "}," + place + "}"
-			with := func(inner string) string { return strings.Replace(outer, "X", inner, 1) }
-			changes = append(changes, change{c.wide, with(c.narrow), with(c.wide), ok, "no: " + c.reason})
-		}
+		changes = append(changes, change{c.wide, c.narrow, c.wide, ok, "no: " + c.reason})
 	}
-	testChanges(t, schema.JSON, changes)
+	testEverywhere(t, changes)
 }
 
-// What a keyword means depends on the draft, and on the keywords around it.
-func TestJSONContext(t *testing.T) {
-	const draft4, text = `{"$schema":"http://json-schema.org/draft-04/schema#",`, `,"definitions":{"t":{"type":"string"}}}`
+// Subschemas are compared keyword by keyword, so these changes are refused, although the new subschema accepts each old value.
+func TestJSONRefusesOtherKeywords(t *testing.T) {
+	const status, ref = `{"type":"string","enum":["new","paid"]}`, `{"$ref":"#/$defs/Status"}`
+	changes := []change{
+		{"minimum", `{"type":"integer","exclusiveMinimum":0}`, `{"type":"integer","minimum":0}`, "no: only the reader has minimum", no},
+		{"maximum", `{"exclusiveMaximum":5}`, `{"maximum":9}`, "no: only the reader has maximum", no},
+		{"exclusive", `{"minimum":1}`, `{"exclusiveMinimum":0}`, no, no},
+		{"no limit", anyString, `{"type":"string","minLength":0}`, no, ok},
+		{"list to oneOf", `{"type":["string","null"]}`, `{"oneOf":[` + onlyNull + "," + anyString + "]}", "no: has oneOf", ok},
+		{"anyOf to oneOf", `{"anyOf":[` + onlyNull + "," + anyString + "]}", `{"oneOf":[` + onlyNull + "," + anyString + "]}", no, ok},
+		{"list to anyOf", `{"type":["string","null"]}`, `{"anyOf":[` + onlyNull + "," + anyString + "]}", ok, ok},
+		{"two branches to one", `{"type":["integer","number"]}`, `{"type":"number"}`, no, ok},
+		{"repeated branch", `{"anyOf":[` + anyString + "," + anyString + "]}", anyString, ok, ok},
+		{"const to enum", `{"const":"a"}`, `{"enum":["a","b"]}`, no, no},
+		{"enum to type", `{"enum":["a"]}`, anyString, no, no},
+		{"other const", `{"const":"a"}`, `{"const":"b"}`, no, no},
+		{"other pattern", `{"pattern":"a"}`, `{"pattern":"a|b"}`, no, no},
+	}
+	for _, enum := range []string{status, ref} {
+		for _, choice := range []string{"anyOf", "oneOf"} {
+			nullable := fmt.Sprintf(`{%q:[%s,%s],"default":null}`, choice, enum, onlyNull)
+			changes = append(changes, change{nullable, enum, nullable, no, no})
+		}
+	}
+	testEverywhere(t, changes)
+}
+
+// A reference counts as its target, and a definition only where a reference uses it.
+func TestJSONReferences(t *testing.T) {
+	recursive := func(draft, anchor, ref, property string) string {
+		return closed(`"next":{`+ref+"},"+property, draft, anchor)
+	}
+	const dynamicAnchor, dynamicRef = `"$dynamicAnchor":"n"`, `"$dynamicRef":"#n"`
 	testChanges(t, schema.JSON, []change{
-		{"exclusive in draft 4", draft4 + `"minimum":1,"exclusiveMinimum":true}`, draft4 + `"minimum":1}`, ok, no},
-		{"const in draft 4", draft4 + `"const":1}`, draft4 + `"enum":[1,2]}`, no, unknown},
-		{"another draft", draft4 + `"type":"string"}`, `{"type":"string"}`, unknown, unknown},
-		{"null twice in a oneOf", `{"oneOf":[{"type":"null"},{"type":"string"}]}`, `{"oneOf":[{"type":"null"},{"type":["string","null"]}]}`, unknown, unknown},
-		{"beside a $ref", `{"$ref":"#/definitions/t","maxLength":1` + text, `{"type":"string","maxLength":1}`, unknown, unknown},
-		{"bound beside a $ref", `{"$ref":"#/definitions/t","maxLength":1` + text, `{"$ref":"#/definitions/t","maxLength":2` + text, ok, no},
-		{"removed format", `{"type":"string","format":"date"}`, `{"type":"string"}`, ok, unknown},
-		{"names", `{"propertyNames":{"enum":["a"]}}`, `{"propertyNames":{"enum":["a","b"]}}`, ok, no},
-		{"enum as oneOf", `{"oneOf":[{"const":1},{"const":2}]}`, `{"oneOf":[{"const":1},{"const":3},{"const":2}]}`, ok, unknown},
-		{"value twice in a oneOf", `{"oneOf":[{"const":1},{"const":2}]}`, `{"oneOf":[{"const":1},{"enum":[1,2]}]}`, unknown, unknown},
-		{"written out", `{"$ref":"#/definitions/t"` + text, `{"type":"string"}`, ok, ok},
-		{"definition for others", `{"definitions":{"t":{"enum":[1]}}}`, `{"definitions":{"t":{"enum":[1,2]}}}`, ok, no},
+		{
+			"moved anchor", open(`"a":{"$ref":"#t"}`, `"definitions":{"A":{"$id":"#t","type":"string"}}`),
+			open(`"a":{"$ref":"#t"}`, `"definitions":{"B":{"$id":"#t","type":"integer"}}`), no, no,
+		},
+		{"written out", `{"$ref":"#/definitions/t","definitions":{"t":` + anyString + "}}", anyString, ok, ok},
+		{"unused definition", `{"definitions":{"t":{"enum":[1]}}}`, `{"definitions":{"t":{"enum":[2]}}}`, ok, ok},
 		{"own name", `{"$id":"http://example.com/1"}`, `{"$id":"http://example.com/2"}`, ok, ok},
 		{"new reference", closed(""), closed(`"p":{"$ref":"r"}`) + "@r {}", ok, no},
+		{"changed reference", `{"$ref":"r.json"}@r.json ` + closed(""), `{"$ref":"r.json"}@r.json ` + closed(propertyA), ok, "no: r.json#"},
 		{"renamed reference", `{"$ref":"a/r"}@a/r {}`, `{"$ref":"a/r"}@r false`, no, ok},
-		{"endless", `{"type":"string"}`, `{"anyOf":[{"$ref":"#"}]}`, "unknown: without end", unknown},
+		{"dynamic", recursive(draft2020, dynamicAnchor, dynamicRef, propertyA), closed(`"next":`+anyString+","+propertyA), no, no},
+		{
+			"recursive", recursive(draft2019, `"$recursiveAnchor":true`, `"$recursiveRef":"#"`, propertyA),
+			recursive(draft2020, dynamicAnchor, dynamicRef, bothProperties), ok, no,
+		},
+		{"endless", `{"$ref":"#"}`, `{"anyOf":[{"$ref":"#"}]}`, ok, ok},
 	})
 }
 
-// No other change passes for compatible.
-func TestJSONOtherChanges(t *testing.T) {
-	var changes []change
-	for _, pair := range [][2]string{
-		{`{"connect.type":"int16"}`, `{"connect.type":"int32"}`},
-		{`{"format":"date"}`, `{"format":"email"}`},
-		{`{"pattern":"(?=a)(a)\\1"}`, `{"pattern":"[[:alpha:]]"}`},
-		{`{"multipleOf":2}`, `{"multipleOf":4}`},
-		{`{"items":{}}`, `{"items":[{}]}`},
-		{`{"dependencies":{"a":["b"]}}`, `{"dependencies":{"a":["c"]}}`},
-		{`{"not":{"required":["a"]}}`, `{"not":{"required":["b"]}}`},
-		{`{"not":{"enum":[1]}}`, `{"not":{"enum":[1,2]}}`},
-		{`{"oneOf":[{"maximum":1},{"minimum":3}]}`, `{"oneOf":[{"maximum":4},{"minimum":3}]}`},
-	} {
-		changes = append(changes, change{pair[1], open(`"p":` + pair[0]), open(`"p":` + pair[1]), "unknown: #/properties/p/", unknown})
-	}
-	testChanges(t, schema.JSON, changes)
-}
-
-// Trying the branches of an anyOf can take exponential time.
+// A comparison takes no exponential time, and gives up if it has too much to do.
 func TestJSONLimits(t *testing.T) {
-	const level = `"d<i>":{"anyOf":[{"items":{"$ref":"#/$defs/d<i+1>"}},{"items":{"$ref":"#/$defs/d<i+1>"}}]}`
+	const level = `"d<i>":{"anyOf":[{"items":{"$ref":"#/$defs/d<i+1>"}},{"title":"","items":{"$ref":"#/$defs/d<i+1>"}}]}`
 	ending := func(last string) *schema.Schema {
 		return parse(schema.JSON, `{"$ref":"#/$defs/d0","$defs":{`+repeat(40, level, ",")+`,"d40":`+last+"}}")
 	}
 	expect(t, ending(`{"maximum":2}`), ending(`{"maximum":1}`), ok)
-	expect(t, ending(`{"maximum":1}`), ending(`{"maximum":2}`), "unknown: too complex")
+	expect(t, ending(`{"maximum":1}`), ending(`{"maximum":2}`), no)
 
 	// A long anyOf is judged, but not a large value that is compared again and again.
 	constants := repeat(1000, `{"const":"zone <i>"}`, ",")
 	expect(t, parse(schema.JSON, `{"anyOf":[{"const":"new"},`+constants+"]}"), parse(schema.JSON, `{"anyOf":[`+constants+"]}"), ok)
-	large := `,"$defs":{"e":{"enum":[[1],[` + repeat(5000, "null", ",") + "]]}}"
+	large := `,"$defs":{"e":{"enum":[1,"` + strings.Repeat("x", 300_000) + `"]}}`
 	reader := `{"properties":{` + repeat(1000, `"p<i>":{"$ref":"#/$defs/e"}`, ",") + "}" + large + "}"
-	expect(t, parse(schema.JSON, reader), parse(schema.JSON, open(repeat(1000, `"p<i>":{"const":[1]}`, ","))), "unknown: too complex")
+	expect(t, parse(schema.JSON, reader), parse(schema.JSON, open(repeat(1000, `"p<i>":{"enum":[1]}`, ","))), "unknown: too complex")
 }

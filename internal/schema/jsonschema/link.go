@@ -51,21 +51,32 @@ func Link(s *schema.Schema) (_ *Linked, err error) {
 	return l, err
 }
 
-// Target returns the subschema that a keyword names at a place: $ref, $dynamicRef or $recursiveRef. It ignores the dynamic scope.
-func (l *Linked) Target(from Place, keyword string) (_ Place, err error) {
+// Targets returns the subschemas that $ref, $dynamicRef and $recursiveRef name at a place. It ignores the dynamic scope.
+func (l *Linked) Targets(from Place) (targets []Place, err error) {
+	keywords, _ := from.JSON.(map[string]any)
+	if keywords["$ref"] == nil && keywords["$dynamicRef"] == nil && keywords["$recursiveRef"] == nil {
+		return nil, nil
+	}
 	defer recoverTo(&err)
 	s, err := l.compiler.Compile(from.Address)
-	switch {
-	case err != nil:
-		return Place{}, errors.New(oneLine(err.Error()))
-	case keyword == "$ref" && s.Ref != nil:
-		return l.placeOf(s.Ref)
-	case keyword == "$dynamicRef" && s.DynamicRef != nil:
-		return l.placeOf(s.DynamicRef.Ref)
-	case keyword == "$recursiveRef" && s.RecursiveRef != nil:
-		return l.placeOf(s.RecursiveRef)
+	if err != nil {
+		return nil, errors.New(oneLine(err.Error()))
 	}
-	return Place{}, errors.New("the schema's draft lacks this keyword")
+	all := []*library.Schema{s.Ref, s.RecursiveRef}
+	if s.DynamicRef != nil {
+		all = append(all, s.DynamicRef.Ref)
+	}
+	for _, target := range all {
+		if target == nil {
+			continue
+		}
+		p, err := l.placeOf(target)
+		if err != nil {
+			return nil, err
+		}
+		targets = append(targets, p)
+	}
+	return targets, nil
 }
 
 var (

@@ -81,6 +81,26 @@ func (c *patternClock) compile(source string) (library.Regexp, error) {
 	return nil, slowErr
 }
 
+// Patterns matches names against the patterns of a schema, with one time limit for all. The zero value is ready for use.
+type Patterns struct {
+	clock    patternClock
+	compiled map[string]library.Regexp
+}
+
+// Match reports whether a pattern matches a part of a name.
+func (p *Patterns) Match(source, name string) (matches bool, err error) {
+	defer recoverTo(&err)
+	if p.compiled == nil {
+		p.compiled = map[string]library.Regexp{}
+		p.clock.start(0)
+	}
+	if p.compiled[source] == nil {
+		p.clock.left(source) // compiling takes time, too
+		p.compiled[source], err = p.clock.compile(source)
+	}
+	return err == nil && p.compiled[source].MatchString(name), err
+}
+
 func compileBacktracking(source string) (*regexp2.Regexp, error) {
 	if len(source) > longestBacktracking {
 		return nil, errors.New("it is invalid, or too long")

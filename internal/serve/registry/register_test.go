@@ -216,7 +216,15 @@ func TestLevels(t *testing.T) {
 // TestCompatibility: a check changes nothing, and what klogfs can't judge needs the level NONE.
 func TestCompatibility(t *testing.T) {
 	const check = "/compatibility/subjects/s/versions/"
-	const asJSON, before, after = `,"schemaType":"JSON"`, `{"type":"string","pattern":"a"}`, `{"type":"string","pattern":"b"}`
+	const asJSON = `,"schemaType":"JSON"`
+	choice := func(first int) string { // no branches of two choices fit, so all pairs are compared
+		var branches []string
+		for i := range 400 {
+			branches = append(branches, fmt.Sprintf(`{"const":%d}`, first+i))
+		}
+		return `{"anyOf":[` + strings.Join(branches, ",") + "]}"
+	}
+	before, after := choice(0), choice(1000)
 	r := newWritableRig(t, logstore.Options{})
 	r.check(
 		post(check+"latest?verbose=true", `"long"`, ""), `{"is_compatible":true,"messages":[]}`,
