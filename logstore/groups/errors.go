@@ -8,7 +8,7 @@ import (
 var (
 	// ErrUnknownGroup is returned for a consumer group that has no committed offset.
 	ErrUnknownGroup = errors.New("unknown consumer group")
-	// ErrMissingCommits is returned in place of ErrUnknownGroup if the partition of __consumer_offsets for the group is on another disk.
+	// ErrMissingCommits is returned if the partition of __consumer_offsets for the group is on another disk, or is damaged.
 	ErrMissingCommits = errors.New("the group's commits are unknown")
 	// ErrInvalidGroup is returned for a name that no consumer group can have.
 	ErrInvalidGroup = errors.New("invalid group name")

@@ -4,7 +4,6 @@ package replicas
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
@@ -70,15 +69,16 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 		return nil, fmt.Errorf("read the offsets of group %q: %w", name, err)
 	}
 	var missing error
-	if len(commits) == 0 {
+	switch {
+	case log.damage() > 0 && !s.stores[0].AcceptsLoss():
+		commits = map[logstore.TopicPartition]groups.Committed{} // a damaged batch may have a newer commit for each partition
+		missing = fmt.Errorf("group %.200q: %w, because %s is damaged: add another broker's disk, "+
+			"or give --accept-loss to use the commits that are left", name, groups.ErrMissingCommits, log.files().TopicPartition())
+	case len(commits) == 0:
 		missing = s.checkMissing(name)
 	}
 	if s.overlay != nil {
 		s.overlay.apply(name, s.Catalog(false), commits)
-	}
-	if log.damage() > 0 {
-		s.log.Warn("a group's commits may be lost, because its partition of "+layout.GroupsTopic+" is damaged: add another broker's disk",
-			slog.String("group", name))
 	}
 	return commits, missing
 }

@@ -256,8 +256,8 @@ func TestOtherReplicaFillsInForBaseOffset(t *testing.T) {
 	}
 }
 
-// TestLostCommits checks that a group gets its commit from an intact replica, and that an error or the log names the group
-// otherwise.
+// TestLostCommits checks that a group gets its commit from an intact replica, and an error otherwise, unless the loss is
+// accepted. The groups of other partitions aren't affected.
 func TestLostCommits(t *testing.T) {
 	var log []byte
 	for i, group := range []string{"b", "other"} { // "b" belongs to partition 0 of 2
@@ -278,11 +278,25 @@ func TestLostCommits(t *testing.T) {
 	if _, err := openSet(t, "", logstore.Options{}, lacking).Group("b"); !errors.Is(err, groups.ErrMissingCommits) {
 		t.Errorf("without the partition: got %v", err)
 	}
-	for i, dirs := range [][]string{{damaged}, {lacking, intact}, {damaged, intact}} {
-		var messages fixture.Buffer
-		got, err := openSet(t, "", logstore.Options{Log: messages.Logger()}, dirs...).Group("b")
-		if lost := len(dirs) == 1; err != nil || (got[p0].Offset != 3) != lost || (messages.Count("group=b") > 0) != lost {
-			t.Errorf("case %d: got %v, %v; the log has:\n%s", i, got, err, messages.String())
+	s := openSet(t, t.TempDir(), logstore.Options{}, damaged)
+	if got, err := s.Group("b"); len(got) != 0 || !errors.Is(err, groups.ErrMissingCommits) {
+		t.Errorf("with a damaged commit: got %v, %v", got, err)
+	}
+	if _, err := s.Group("a"); err != nil {
+		t.Errorf("in another partition: got %v", err)
+	}
+	if err := s.Commit("b", map[logstore.TopicPartition]groups.Committed{p0: {Offset: 4}}); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := s.Group("b"); got[p0].Offset != 4 || !errors.Is(err, groups.ErrMissingCommits) {
+		t.Errorf("after a new commit: got %v, %v", got, err)
+	}
+	if got, err := openSet(t, "", logstore.Options{AcceptLoss: true}, damaged).Group("b"); len(got) != 0 || err != nil {
+		t.Errorf("if the loss is accepted: got %v, %v", got, err)
+	}
+	for i, dirs := range [][]string{{lacking, intact}, {damaged, intact}} {
+		if got, err := openSet(t, "", logstore.Options{}, dirs...).Group("b"); err != nil || got[p0].Offset != 3 {
+			t.Errorf("case %d: got %v, %v", i, got, err)
 		}
 	}
 }
