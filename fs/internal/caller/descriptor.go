@@ -3,6 +3,8 @@ package caller
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -86,6 +88,23 @@ func (d *Descriptor) Search(process ID) (bool, error) {
 func (d *Descriptor) IsInputOf(thread ID) bool {
 	info, err := thread.info("0")
 	return err == nil && d.hasNumber(info.ino)
+}
+
+// ReadsOtherFile reports whether a thread is known to have another file with a name open for reading. The thread must wait in open(2).
+func (d *Descriptor) ReadsOtherFile(thread ID, name string) bool {
+	fds, _ := listProc(thread.path("fd")) // without them, nothing is known
+	for _, fd := range fds {
+		target, err := os.Readlink(thread.path("fd/" + fd))
+		if err != nil || path.Base(target) != name {
+			continue
+		}
+		info, err := thread.info(fd)
+		isSame := d.hasNumber(info.ino) && !d.Mount.isOther(thread, info.mountID)
+		if err == nil && !isSame && info.flags&syscall.O_ACCMODE == syscall.O_RDONLY {
+			return true
+		}
+	}
+	return false
 }
 
 // closesOnExec reports whether a thread is known to have the file open, and only with O_CLOEXEC.

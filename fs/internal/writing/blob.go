@@ -2,6 +2,9 @@ package writing
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"path"
 	"sync/atomic"
 	"syscall"
 
@@ -15,20 +18,29 @@ import (
 // All other open files are records of their own.
 type blob struct {
 	value
-	// replacedBy is the program that has opened the file again and written there, or nil.
-	replacedBy atomic.Pointer[string]
+	// isReplaced is set if the program has opened the file again, and written there.
+	isReplaced atomic.Bool
 }
+
+var (
+	errCopiedBlob = errors.New("the program copies another write.blob, which has no records: copy records.jsonl to write.jsonl instead")
+	errBlobEnded  = fmt.Errorf("the value has ended at an earlier close, because klogfs couldn't see the process that writes now: %w; "+
+		"write the value with one program, as in `{ …; } | cat > write.blob`", syscall.EINVAL)
+)
 
 func newBlob(h *handle, content source.ValueWriter, flags uint32) *blob {
-	return &blob{value: newValue(h, content, flags)}
+	b := &blob{value: newValue(h, content, flags)}
+	if h.by.ReadsOtherFile(h.by.Opener, path.Base(h.node.Path)) { // as cp -r does with the directory of a partition
+		b.emptyErr = errCopiedBlob
+	}
+	return b
 }
 
-// Write replaces the empty files on the same node, as after a shell's `cmd > /dev/stdout`. It warns if a close has ended
-// the value too early.
+// Write replaces the empty files on the same node, as after a shell's `cmd > /dev/stdout`. It fails if a close has ended
+// the value too early, because the rest would become another record.
 func (h *blob) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	if h.idle.Load() && h.size.Load() > 0 {
-		h.Warn(0, "the value is split", "a process that klogfs couldn't see wrote after the last close, so its part is another record; "+
-			"write the value with one program, as in `{ …; } | cat > write.blob`")
+		return 0, h.all.mount.Fail("append", h.node.Path, errBlobEnded)
 	}
 	if h.by.SharesNode {
 		h.replaceEmpty(h.isOnNodeOf)
@@ -47,17 +59,8 @@ func (h *blob) Flush(ctx context.Context) syscall.Errno {
 	})
 }
 
-// Release ends the value. It warns if another file has replaced it, because that may lose a record.
-func (h *blob) Release(ctx context.Context) syscall.Errno {
-	return h.endValue(ctx, func() bool {
-		by := h.replacedBy.Load()
-		if by != nil && *by != "cp" {
-			h.Warn(0, "no empty value was stored", "the program has opened the file again, and written there; "+
-				"for an empty record, close the empty file first")
-		}
-		return by != nil
-	})
-}
+// Release ends the value.
+func (h *blob) Release(ctx context.Context) syscall.Errno { return h.endValue(ctx, h.isReplaced.Load) }
 
 // replaceEmpty takes the place of the matching files that the process has opened earlier, unless they get a value of their own.
 func (h *blob) replaceEmpty(matches func(*handle) bool) {
@@ -65,9 +68,8 @@ func (h *blob) replaceEmpty(matches func(*handle) bool) {
 		return h.by.Process != 0 && o.by.Process == h.by.Process && o.openedAt < h.openedAt
 	}
 	for _, o := range h.others(isEarlier) {
-		replacedBy := &o.kind.(*blob).replacedBy
-		if matches(o) && o.size.Load() == 0 && replacedBy.Load() == nil {
-			replacedBy.Store(new(h.by.Opener.Program().Name))
+		if matches(o) && o.size.Load() == 0 {
+			o.kind.(*blob).isReplaced.Store(true)
 		}
 	}
 }
