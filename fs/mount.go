@@ -83,8 +83,6 @@ type Mount struct {
 	releases kernel.Releases
 	removed  removals
 	nodes    versions
-	// creators has the process that has created a key's file with O_EXCL.
-	creators caller.Recent[gofs.StableAttr, caller.Instance]
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
 	// measuring, lastOpened and openViews are for the attributes of views.

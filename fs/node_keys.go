@@ -111,19 +111,24 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 		return nil, nil, 0, syscall.EROFS
 	case !ok:
 		return nil, nil, 0, syscall.EINVAL
+	case isTemporary(flags):
+		return nil, nil, 0, n.refuse(n.pathOf(name), writing.ErrTemporary)
 	}
 	f := n.file(ctx, name, []byte(key))
 	if n.m.admitGuest(ctx, f.id, flags) {
 		f.guest = n.m.guestOf(ctx, f.id)
-	}
-	if flags&syscall.O_EXCL != 0 {
-		n.m.creators.Set(f.id, kernel.Thread(ctx).Instance())
 	}
 	n.m.writing.CheckKeys(ctx, n.log, path.Dir(f.path))
 	f.attr(&out.Attr)
 	made := n.NewInode(ctx, f, n.m.nodes.unique(f.id))
 	h, errno := f.handle(ctx, flags|syscall.O_CREAT)
 	return made, h, fuse.FOPEN_DIRECT_IO, errno
+}
+
+// isTemporary reports whether the flags of open(2) create a temporary file. mkstemp(3) has O_RDWR, as in sed -i and rsync, and so does
+// vim's swap file. vim's backup and its test of the directory have O_NOFOLLOW. cp and a shell's noclobber have O_EXCL without these.
+func isTemporary(flags uint32) bool {
+	return flags&syscall.O_EXCL != 0 && (flags&syscall.O_ACCMODE == syscall.O_RDWR || flags&syscall.O_NOFOLLOW != 0)
 }
 
 // Unlink deletes a key by appending a tombstone. A value that is still being written is
@@ -136,16 +141,13 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	case !ok:
 		return syscall.ENOENT
 	}
-	f := n.file(ctx, name, []byte(key))
-	if !f.isTemporary(ctx) {
-		if errno := n.checkRemoval(name, "a key"); errno != 0 {
-			return errno
-		}
+	if errno := n.checkRemoval(name, "a key"); errno != 0 {
+		return errno
 	}
 	if errno := n.await(ctx); errno != 0 {
 		return errno
 	}
-	n.m.creators.Remove(f.id)
+	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.Unlink(ctx, f.id)
 	err := n.log.DeleteKey([]byte(key))
 	if written && errors.Is(err, logstore.ErrNoRecord) {
@@ -238,13 +240,6 @@ func (n *keyNode) version(ctx context.Context, written bool) gofs.StableAttr {
 		return n.m.nodes.id(ctx, id)
 	}
 	return n.m.nodes.id(ctx, id, uint64(n.r.p.ID()), uint64(n.r.r.Offset()))
-}
-
-// isTemporary reports whether the caller's process has created the file with O_EXCL, as vim, sed -i and rsync create their
-// temporary files. The process may remove such a file in any mount, or each edit would leave keys behind.
-func (n *keyNode) isTemporary(ctx context.Context) bool {
-	creator := n.m.creators.Get(n.id)
-	return creator != "" && creator == kernel.Thread(ctx).Instance()
 }
 
 // record returns the newest record of the key as a file.
@@ -344,9 +339,6 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 	if errno := n.m.nodes.write(ctx, n.StableAttr(), flags); errno != 0 {
 		n.m.admitGuest(ctx, n.id, flags) // the kernel looks up the name again only once
 		return nil, 0, errno
-	}
-	if !n.isTemporary(ctx) { // the creator must not delete what another process writes
-		n.m.creators.Remove(n.id)
 	}
 	n.m.writing.CheckKeys(ctx, n.log, path.Dir(n.path))
 	return n.writeNode.Open(ctx, flags)

@@ -43,20 +43,6 @@ func (id ID) Process() ID {
 	return cmp.Or(id.relative("Tgid"), id)
 }
 
-// An Instance tells a process from a later one with the same ID.
-type Instance string
-
-// Instance returns that of a thread's process, or "" if klogfs can't see it.
-func (id ID) Instance() Instance {
-	const startTime = 22
-	process := id.Process()
-	started := statField(process.read("stat"), startTime)
-	if started == "" {
-		return ""
-	}
-	return Instance(fmt.Sprint(process, "@", started))
-}
-
 // InProcessOf reports whether two threads belong to the same process. It returns false if one of them has ended or isn't visible.
 func (id ID) InProcessOf(other ID) bool {
 	if id == 0 || other == 0 {

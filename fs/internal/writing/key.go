@@ -1,7 +1,9 @@
 package writing
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -9,6 +11,10 @@ import (
 
 	"klogfs/fs/internal/kernel"
 )
+
+// ErrTemporary refuses a temporary file in keys/.
+var ErrTemporary = fmt.Errorf("a temporary file would become a key, and stay in the topic: %w; "+
+	"write the key's own file with > or cp, or let the program keep its temporary files elsewhere", syscall.EPERM)
 
 // key is the open file of a key. Unless it is truncated, it begins with the value that the key has at the first read or write.
 //
@@ -43,6 +49,19 @@ func (h *key) Read(ctx context.Context, b []byte, off int64) (fuse.ReadResult, s
 		return nil, h.all.mount.Fail("read key", h.node.Path, err)
 	}
 	return h.value.Read(ctx, b, off)
+}
+
+// Write changes the value. It refuses the lock file of nano, which creates that file with the same flags as cp.
+func (h *key) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
+	const lockStart, lockSize = "b0nano ", 1024
+	isLock := off == 0 && len(data) == lockSize && bytes.HasPrefix(data, []byte(lockStart))
+	if !isLock {
+		return h.value.Write(ctx, data, off)
+	}
+	h.mu.Lock()
+	h.unlinked = true // otherwise the close would store an empty value
+	h.mu.Unlock()
+	return 0, h.all.mount.Fail("write key", h.node.Path, ErrTemporary)
 }
 
 // Setlk is called after the file has got a lock, and before it gives up an exclusive one.

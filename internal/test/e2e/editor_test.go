@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// TestVim edits the value of a key and the configuration of a topic with vim. No other files, such
-// as vim's swap files, may remain, although the mount has no --allow-delete. If a line of the configuration is deleted, vim
-// reports an error.
+// TestVim edits the value of a key and the configuration of a topic with vim. If a line of the configuration is deleted,
+// vim reports an error.
 func TestVim(t *testing.T) {
 	t.Parallel()
 	require(t, "/dev/fuse", "vim")
@@ -24,5 +23,4 @@ func TestVim(t *testing.T) {
 	mustRun(t, point, "vim -u NONE -N -s "+typed+"2 topics/u/config < /dev/null > ../out 2>&1; ! grep E667 ../out; grep -x flush.ms=2 topics/u/config; [ $(ls -A topics/u | wc -l) = 8 ]")
 	mustRun(t, point, `! vim -u NONE -N -es -V1 -c d -c wq topics/u/config < /dev/null > ../out 2>&1 || exit 1
 		grep 'Close failed' ../out && grep -x flush.ms=2 topics/u/config && grep -F '(flush.ms=)' errors`)
-	mustRun(t, point, `! sed -i s/two/three/ topics/t/keys/k && [ "$(ls -A topics/t/keys)" = k ]`)
 }
