@@ -97,7 +97,9 @@ func TestJSONIgnoredKeywords(t *testing.T) {
 			change{"added to " + inner, inner, with(first, inner), ok, ok},
 			change{"changed in " + inner, with(first, inner), with(second, inner), ok, ok})
 	}
-	indexed := func(name string, i int) string { return fmt.Sprintf(`%q:{"type":"string","connect.index":%d}`, name, i) }
+	indexed := func(name string, i int) string {
+		return fmt.Sprintf(`%q:{"type":"string","connect.index":%d}`, name, i)
+	}
 	testEverywhere(t, append(changes, []change{
 		{"new column", closed(indexed("a", 0)), closed(indexed("b", 0) + "," + indexed("a", 1)), ok, no},
 		{"format", `{"type":"string","format":"date"}`, `{"type":"string","format":"email"}`, ok, ok},
@@ -213,7 +215,7 @@ func TestJSONReferences(t *testing.T) {
 		{"new reference", closed(""), closed(`"p":{"$ref":"r"}`) + "@r {}", ok, no},
 		{"changed reference", `{"$ref":"r.json"}@r.json ` + closed(""), `{"$ref":"r.json"}@r.json ` + closed(propertyA), ok, "no: r.json#"},
 		{"renamed reference", `{"$ref":"a/r"}@a/r {}`, `{"$ref":"a/r"}@r false`, no, ok},
-		{"dynamic", recursive(draft2020, dynamicAnchor, dynamicRef, propertyA), closed(`"next":`+anyString+","+propertyA), no, no},
+		{"dynamic", recursive(draft2020, dynamicAnchor, dynamicRef, propertyA), closed(`"next":` + anyString + "," + propertyA), no, no},
 		{
 			"recursive", recursive(draft2019, `"$recursiveAnchor":true`, `"$recursiveRef":"#"`, propertyA),
 			recursive(draft2020, dynamicAnchor, dynamicRef, bothProperties), ok, no,
