@@ -32,7 +32,7 @@ func onCorruptFlag() cli.Flag {
 }
 
 func acceptLossFlag() cli.Flag {
-	return boolFlag("accept-loss", "read what an incomplete backup has")
+	return boolFlag("accept-loss", "read what is there, even if records or commits are missing")
 }
 
 // setLossOptions applies --accept-loss. With --as-of, a running mirror completes no topic for the reader.

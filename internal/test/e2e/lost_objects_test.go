@@ -372,7 +372,8 @@ func TestRefusedObjectIsNotSkipped(t *testing.T) {
 	}
 }
 
-// TestLostCommitsAndStatus checks that a group keeps its last intact commit, and that a quiet check reads status.json.
+// TestLostCommitsAndStatus checks that a group gets its last intact commit only if the loss is accepted, and that a quiet check
+// reads status.json.
 func TestLostCommitsAndStatus(t *testing.T) {
 	fixture.Long(t)
 	t.Parallel()
@@ -392,7 +393,9 @@ func TestLostCommitsAndStatus(t *testing.T) {
 	s.exits(3, `gone=$( (klogfs check $B || true) | grep -o 's3://[^ ]*-stray' | tail -n 1); klogfs check --quiet $gone`, "damage: .*status.json")
 	change(commit + "5")
 	s.exits(1, "klogfs groups $B --describe --group g", "was changed")
-	s.serve("SERVED", "--on-corrupt skip $B")
+	s.serve("STRICT", "--on-corrupt skip $B")
+	s.exits(1, "klogfs groups $STRICT --describe --group g", "UNKNOWN_SERVER_ERROR")
+	s.serve("SERVED", "--on-corrupt skip --accept-loss $B")
 	s.must("klogfs groups $SERVED --describe --group g", ` 3 +9 +6`)
 	s.exits(3, "klogfs restore --on-corrupt skip $B new", "damage: .*__consumer_offsets")
 	s.must("klogfs groups new --describe --group g", ` 3 +9 +6`)
