@@ -40,7 +40,7 @@ func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, 
 		return opts, store, err
 	}
 	opts.Force = c.Bool("force")
-	opts.Syntax.AllowLostBytes = opts.Force
+	opts.Syntax.Force = opts.Force
 	opts.KeepPartition = c.Bool("keep-partition")
 	return opts, store, checkPartitionFlags(c, opts.Syntax.Format)
 }

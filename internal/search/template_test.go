@@ -2,6 +2,7 @@ package search_test
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +43,22 @@ func TestTemplate(t *testing.T) {
 		if got := run(t, newFake(l), opts).text; got != colors.Replace(c.want) {
 			t.Errorf("%s: %q, want %q", c.template, got, c.want)
 		}
+	}
+}
+
+// The escapes mean what they do in Go.
+func TestTemplateEscapes(t *testing.T) {
+	template := `\n\r\t\\\"`
+	for c := range 256 {
+		template += fmt.Sprintf(`\x%02x\x%02X`, c, c)
+	}
+	want, err := strconv.Unquote(`"` + template + `"`)
+	must(t, err)
+	l := newLog(0, testbatch.At(t, 0, batch.BuilderOptions{}, func(b *batch.Builder) { b.Append(1, nil, nil, nil) }))
+	opts := allValues()
+	opts.Printer.Template = parseTemplate(t, template)
+	if got := run(t, newFake(l), opts).text; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 
 	"klogfs/internal/base/diagnose"
 )
@@ -61,24 +62,38 @@ func valueProblem(cause error, valueAt int) *diagnose.Problem {
 	return &inLine
 }
 
-// decodedProblem returns the problem of a line in the format Decoded. If a separator has cut the JSON, that is the cause.
-func (p *Parser) decodedProblem(s *Syntax, cause error) *diagnose.Problem {
-	key, value := s.cutKey(p.line)
-	problem := valueProblem(cause, len(p.line)-len(value))
-	if errors.Is(cause, ErrNoSchema) {
-		return problem
-	}
-	if cut := diagnose.CutKey(p.line, len(key), s.Separator); cut.Message != "" {
-		return &diagnose.Problem{Byte: len(key) + 1, Reason: cut.Message, Advice: cut.Advice, Err: cause}
-	}
+// decodedProblem is like valueProblem, and adds the advice for common mistakes in JSON.
+func (p *Parser) decodedProblem(cause error, valueAt int) *diagnose.Problem {
+	problem := valueProblem(cause, valueAt)
 	if problem.Byte > 0 && problem.Byte <= len(p.line) {
 		problem.Advice = p.jsonAdvice(problem.Byte-1, problem.Advice)
 	}
-	if bytes.HasPrefix(value, []byte(`"{""`)) || bytes.HasPrefix(value, []byte(`"[{""`)) {
-		problem.Reason = "the JSON has the quotes of a CSV file"
-		problem.Advice = diagnose.Always("save the file without them, or export the column with DuckDB")
-	}
 	return problem
+}
+
+// notUTF8 returns the error for a line that has a byte that isn't UTF-8. binary says how the format writes such bytes.
+func (p *Parser) notUTF8(binary string) error {
+	at := 0
+	for {
+		r, n := utf8.DecodeRune(p.line[at:])
+		if r == utf8.RuneError && n <= 1 {
+			return p.errorAt(at, "%s, or %s", diagnose.NotUTF8, binary)
+		}
+		at += n
+	}
+}
+
+// editedError returns the error for a line whose field "decoded" contradicts its field "key" or "value".
+func editedError(field string) error {
+	return invalidLine(&diagnose.Problem{Reason: fmt.Sprintf(`decoded.%[1]s differs from %[1]q, and only one can be stored; `+
+		`remove the one that you haven't edited, with jq -c 'del(.%[1]s)' or 'del(.decoded.%[1]s)'. `+
+		`For a record from another registry, use klogfs produce --%[1]s-schema`, field)})
+}
+
+// forceAdvice adds to a remedy how to store the line as it is.
+func forceAdvice(remedy string) diagnose.Advice {
+	remedy += "; to store the line as it is, "
+	return diagnose.Advice{Mount: remedy + "use klogfs produce --force", Command: remedy + "add --force"}
 }
 
 var (

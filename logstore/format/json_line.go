@@ -2,11 +2,11 @@ package format
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"math"
 	"math/bits"
+	"slices"
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -29,7 +29,7 @@ const (
 func (p *Parser) parseJSON(r *ProducerRecord, s *Syntax) error {
 	p.escapes = escapes{}
 	if !utf8.Valid(p.line) && !kcatStart().Match(p.line) {
-		return p.errorAt(invalidUTF8(p.line), `not UTF-8; convert the text with iconv, and write a binary key or value as {"base64":"…"}`)
+		return p.notUTF8(`write binary data as {"base64":"…"}`)
 	}
 	if p.accept('[') {
 		return p.errorAt(p.pos-1, "expected a JSON object, not an array; jq -c '.[]' prints one object per line")
@@ -61,8 +61,8 @@ func (p *Parser) parseJSON(r *ProducerRecord, s *Syntax) error {
 	if p.skipSpace(); p.pos < len(p.line) {
 		return p.errorAt(p.pos, "text after the JSON object; write one object per line, without commas between them, and end lines with LF or CRLF")
 	}
-	if p.escapes.replacementEnd > 0 && !s.AllowLostBytes && p.hasLostBytes() {
-		return p.refuseLostBytes()
+	if err := p.checkLostBytes(r); err != nil && !s.Force {
+		return err
 	}
 	return p.complete(r, s.Encoder, seen)
 }
@@ -78,8 +78,10 @@ var rpkRecord = lazy.Regexp(`^\s*\{\s*"topic"(?s:.*)"timestamp":\s*-?\d+,\s*"par
 func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
 	hasKey, hasValue := seen&fieldKey != 0, seen&fieldValue != 0
 	switch {
-	case seen&fieldDecoded != 0 && e != nil && string(bytes.TrimSpace(p.decoded)) != "null":
-		p.ignored = e.Disagrees(r, p.decoded, hasKey, hasValue)
+	case seen&fieldDecoded != 0 && e != nil && string(p.decoded) != "null":
+		if field := e.Disagrees(r, p.decoded, hasKey, hasValue); field != "" {
+			return editedError(field)
+		}
 	case hasValue || rpkRecord().Match(p.line):
 		p.decoded, hasKey, hasValue = nil, true, true
 	default:
@@ -104,25 +106,20 @@ func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 	}
 	switch string(name) {
 	case "value", "payload":
-		r.Value, err = p.parseBytes()
+		r.Value, err = p.parseKeyOrValue()
 		return fieldValue, err
 	case "key":
-		r.Key, err = p.parseBytes()
+		r.Key, err = p.parseKeyOrValue()
 		return fieldKey, err
 	case "timestamp", "ts":
 		return fieldTimestamp, p.parseTimestamp(r)
 	case "headers":
 		return fieldHeaders, p.parseHeaders(r)
 	case "decoded":
-		from := p.pos
-		err := p.skipValue()
-		p.decoded = p.line[from:p.pos]
+		p.decoded, err = p.parseAnyJSON()
 		return fieldDecoded, err
 	case "partition":
-		p.skipSpace()
-		from := p.pos
-		err := p.skipValue()
-		p.partition = bytes.TrimRight(p.line[from:p.pos], " \t\r")
+		p.partition, err = p.parseAnyJSON()
 		return 0, err
 	case "topic", "offset", "timestampType", "leaderEpoch", "tstype", "broker":
 		return 0, p.skipValue()
@@ -184,40 +181,6 @@ func (p *Parser) acceptWord(w string) bool {
 	return false
 }
 
-// parseBytes parses a key or value: a string, null, or {"base64":"…"}.
-func (p *Parser) parseBytes() ([]byte, error) {
-	p.skipSpace()
-	at := p.pos
-	switch {
-	case p.pos < len(p.line) && p.line[p.pos] == '"':
-		return p.parseString()
-	case p.acceptWord("null"):
-		return nil, nil
-	case p.accept('{'):
-		name, err := p.parseString()
-		if err == nil && string(name) == "base64" && p.accept(':') {
-			return p.parseBase64()
-		}
-	}
-	return nil, p.unexpected(at, `expected a string, null or {"base64":"…"}; jq's tojson makes a string of other JSON`)
-}
-
-// parseBase64 parses the rest of a value that begins with {"base64":.
-func (p *Parser) parseBase64() ([]byte, error) {
-	p.skipSpace()
-	at := p.pos
-	text, err := p.parseString()
-	if err != nil {
-		return nil, err
-	}
-	start := len(p.unescaped)
-	p.unescaped, err = base64.StdEncoding.AppendDecode(p.unescaped, text)
-	if err != nil {
-		return nil, p.errorAt(at, "invalid base64")
-	}
-	return p.unescaped[start:len(p.unescaped):len(p.unescaped)], p.expect('}', `expected the end of {"base64":"…"}`)
-}
-
 // parseTimestamp parses a time in milliseconds since 1970, or −1 for no timestamp. For null, the
 // record's timestamp stays unchanged.
 func (p *Parser) parseTimestamp(r *ProducerRecord) error {
@@ -239,6 +202,14 @@ func (p *Parser) parseTimestamp(r *ProducerRecord) error {
 	}
 	r.Timestamp = ms
 	return nil
+}
+
+// parseAnyJSON returns the text of any JSON value, without the white space around it.
+func (p *Parser) parseAnyJSON() ([]byte, error) {
+	p.skipSpace()
+	from := p.pos
+	err := p.skipValue()
+	return slices.Clip(bytes.TrimRight(p.line[from:p.pos], " \t\r")), err
 }
 
 // skipValue skips any JSON value.
@@ -275,10 +246,13 @@ func (p *Parser) checkSkipped(at int) error {
 	if len(b) > 0 && (b[0] > '0' && isDigits(b) || string(b) == "0") {
 		return nil // an integer, the usual case
 	}
-	if !isJSON(b) && !json.Valid(b) { // the first is faster, but limits the depth
-		return p.errorAt(at, "invalid JSON value")
+	if isJSON(b) || json.Valid(b) { // the first is faster, but limits the depth
+		return nil
 	}
-	return nil
+	if p.pos == len(p.line) {
+		at = p.pos
+	}
+	return p.unexpected(at, "invalid JSON value")
 }
 
 // isDigits reports whether b has only digits.
@@ -388,16 +362,4 @@ func (p *Parser) parseUnicodeEscape() (r rune, ok bool) {
 	}
 	p.pos += size
 	return r, true
-}
-
-// invalidUTF8 returns the position of the first byte that isn't valid UTF-8. There must be one.
-func invalidUTF8(b []byte) int {
-	at := 0
-	for {
-		r, n := utf8.DecodeRune(b[at:])
-		if r == utf8.RuneError && n <= 1 {
-			return at
-		}
-		at += n
-	}
 }

@@ -20,7 +20,6 @@ type Parser struct {
 	decoded []byte
 	// partition is the line's field "partition".
 	partition []byte
-	ignored   string
 	// escapes is what the escapes of the line tell about its writer.
 	escapes escapes
 }
@@ -59,7 +58,10 @@ func (p *Parser) Trim() {
 }
 
 // parseTSV parses a key, a tab and a value in the text format of PostgreSQL's COPY.
-func (p *Parser) parseTSV(r *ProducerRecord) error {
+func (p *Parser) parseTSV(s *Syntax, r *ProducerRecord) error {
+	if !utf8.Valid(p.line) {
+		return p.notUTF8(`write binary data as \xHH`)
+	}
 	if cr := bytes.IndexByte(p.line, '\r'); cr >= 0 {
 		return p.errorAt(cr, `carriage return; write it as \r, and end lines with LF or CRLF; tr '\r' '\n' converts lines that end with CR`)
 	}
@@ -73,6 +75,9 @@ func (p *Parser) parseTSV(r *ProducerRecord) error {
 	if more := bytes.IndexByte(p.line[tab+1:], '\t'); more >= 0 {
 		return p.errorAt(tab+1+more, `second tab; a line has only a key and a value, `+
 			`so remove other columns with cut -f 1,2, or write a tab in a value as \t`)
+	}
+	if err := p.checkQuotes(s, p.line[:tab], p.line[tab+1:]); err != nil {
+		return err
 	}
 	var err error
 	if r.Key, err = p.parseTSVField(0, tab); err != nil {
@@ -128,7 +133,7 @@ func tsvEscape(b []byte) (c byte, n int) {
 		return c, n
 	case b[0] >= '0' && b[0] <= '7':
 		for n < min(len(b), 3) && b[n] >= '0' && b[n] <= '7' {
-			c = c<<3 | b[n] - '0'
+			c = c<<3 | (b[n] - '0')
 			n++
 		}
 		if n < 3 || b[0] <= '3' { // else it is more than a byte

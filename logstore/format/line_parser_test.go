@@ -58,6 +58,20 @@ func TestParseJSONLine(t *testing.T) {
 	}
 }
 
+// A key or value that is other JSON than a string, null or {"base64":"…"} is stored as its text.
+func TestJSONAsKeyAndValue(t *testing.T) {
+	for _, text := range []string{
+		`{"id":1}`, `{ "a": [1, {"b":"},\"\u00e9"}] }`, `{}`, `[]`, `["a",null]`, `0`, `-1.50`, `1e400`, `12345678901234567890123`, `true`, `false`,
+		`{"name":"a.png","base64":"/w=="}`, `{"base64":"/w==","name":"a.png"}`, `{"base64":false , "a":1}`, `{"a":{"base64":"/w=="}}`,
+		strings.Repeat("[", 2*MaxDepth) + strings.Repeat("]", 2*MaxDepth),
+	} {
+		r, err := parsed(JSONL, `{"key": `+text+` ,"value":`+text+`}`)
+		if err != nil || string(r.Key) != text || string(r.Value) != text {
+			t.Errorf("%s: got %s and %s, %v", text, r.Key, r.Value, err)
+		}
+	}
+}
+
 func TestParseTSVLine(t *testing.T) {
 	for line, want := range map[string]ProducerRecord{
 		"k\tv":             {Key: []byte("k"), Value: []byte("v")},
@@ -104,10 +118,19 @@ func TestBadLines(t *testing.T) {
 		{JSONL, `{"value":"v"} x`, "byte 15: text after the JSON object"},
 		{JSONL, `{"value":"v`, "string without an end"},
 		{JSONL, `{"value":"v"`, "the line ends within the JSON object"},
-		{JSONL, `{"value":1}`, "tojson"},
-		{JSONL, `{"value":{"id":1}}`, "byte 10: expected a string"},
+		{TSV, "k\tcaf\xe9", `byte 6: the text is not UTF-8; convert it with iconv`},
+		{TSV, "\xff\tv", `write binary data as \xHH`},
+		{TSV, "k\t" + `"{""id"":1}"`, "byte 3: the field has the doubled quotes of a spreadsheet"},
+		{TSV, `"5"" nail"` + "\tv", "byte 1: the field has the doubled quotes"},
+		{JSONL, `{"value":01}`, "byte 10: invalid JSON value"},
+		{JSONL, `{"value":NaN}`, "byte 10: invalid JSON value"},
+		{JSONL, `{"value":{"id":1,}}`, "byte 10: invalid JSON value"},
+		{JSONL, `{"value":'a'}`, "only double quotes"},
+		{JSONL, `{"value": {`, "if the JSON is indented"},
+		{JSONL, `{"value":"v","headers":{"n":1}}`, "expected a string"},
+		{JSONL, `{"value":{"base64":null}}`, "byte 20: expected a string"},
 		{JSONL, `{"value":{"base64":"a"}}`, "invalid base64"},
-		{JSONL, `{"value":{"base64":"","x":1}}`, "expected the end"},
+		{JSONL, `{"value":{"base64":"/w==","error":"schema 9 is unknown"}}`, "expected the end"},
 		{JSONL, "{\"value\":\"a\tb\"}", "control character"},
 		{JSONL, "{\"value\":\"a\xffb\"}", "not UTF-8"},
 		{JSONL, `{"value":"\ud800"}`, "invalid escape"},
@@ -139,7 +162,8 @@ func roundTrip(t *testing.T, r ProducerRecord) {
 		if f == TSV {
 			want.Timestamp, want.Headers = noTime, nil
 		}
-		got, err := parsed(f, strings.TrimSuffix(string(line), "\n"))
+		got := ProducerRecord{Timestamp: noTime}
+		err := new(Parser).ParseAs(&Syntax{Format: f, Force: true}, bytes.TrimSuffix(line, []byte("\n")), &got)
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Fatalf("%.300q: %v\n%.300s", line, err, diff)
 		}
@@ -261,12 +285,65 @@ func TestLinesOfOtherTools(t *testing.T) {
 func TestSeparator(t *testing.T) {
 	s := Syntax{Separator: []byte("::"), Headers: []batch.RecordHeader{{Key: []byte("h")}}}
 	for line, want := range map[string][2]string{
-		"a\\t::b::c\r": {`"a\\t" "b::c\r"`, `"a\\t" "b::c\r"`}, "a:b": {`null "a:b"`, `null "a:b"`}, "::": {`"" ""`, `null null`},
+		"a\\t::b::c\r": {`"a\\t" "b::c\r"`, `"a\\t" "b::c\r"`}, "::": {`"" ""`, `null null`},
 	} {
 		for i, want := range want {
 			s.EmptyIsNull = i == 1
 			if got := parseAs(&s, line); got != "0 "+want+` ["h"=null]` {
 				t.Errorf("%q, EmptyIsNull %t: got %s, want %s", line, s.EmptyIsNull, got, want)
+			}
+		}
+	}
+}
+
+// A line is refused if the separator is missing or within its JSON, or if a spreadsheet has quoted it. Force takes it as it is.
+// Each line begins with its separator.
+func TestMisleadingLines(t *testing.T) {
+	const missing, cut, quotes = "is missing", "is within JSON", "doubled quotes"
+	for line, want := range map[string]string{
+		`,a;b`: missing, `:{"id":1}:{"a":2}`: cut, `:{"id":1}`: cut, ` {"id": 1} x`: cut, `:["a:b"]:x`: cut, `,"Lee, Ann",5`: cut,
+		`,c1,"{""a"":1}"`: quotes, `;"5"" nail";1`: quotes, "|c1|\"a \"\"b\"\"\"\r": quotes,
+		`|{"id":1}|{"a":"|"}`: "", `:[12:00] started`: "", `:{a:b}:c`: "", `,[1, 2] done`: "", `,,`: "", ":\xff:\xfe\x00": "",
+		`,"c1","Lee, Ann"`: "", `,c1,5" nail`: "", `|c1|""`: "", `|c1|"`: "", `|c1|"a\""`: "", `|c1|"a"," ""b"""`: "",
+	} {
+		s := Syntax{Separator: []byte(line[:1])}
+		var r ProducerRecord
+		err := new(Parser).ParseAs(&s, []byte(line[1:]), &r)
+		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %q", line, err, want)
+		}
+		s.Force = true
+		key, value, hasKey := strings.Cut(line[1:], line[:1])
+		if !hasKey {
+			key, value = value, key
+		}
+		err = new(Parser).ParseAs(&s, []byte(line[1:]), &r)
+		if err != nil || string(r.Key) != key || string(r.Value) != value {
+			t.Errorf("%q with Force: got %q and %q, %v", line, r.Key, r.Value, err)
+		}
+	}
+}
+
+// From Go 1.27 on, rpk prints the character U+FFFD for a byte that it loses. Only a control byte in the same field proves that.
+func TestReplacedBytesOfRpk(t *testing.T) {
+	for fields, isLost := range map[string]bool{
+		`"value":"?\u0001*Ben"`:                     true,
+		`"value":"\b?"`:                             true,
+		`"value":"\ufffd\u0001\u00e9"`:              true,
+		`"key":"\u0000?","value":"v"`:               true,
+		`"headers":[{"key":"h","value":"\u0000?"}]`: true,
+		`"value":"caf?\r\n\t\u001b[0m"`:             false,
+		`"key":"\u0000\u0001","value":"?"`:          false,
+		`"value":"\\u0001?"`:                        false,
+	} {
+		fields = strings.ReplaceAll(fields, "?", "\ufffd")
+		line := `{"topic":"t",` + fields + `,"timestamp":5,"partition":0,"offset":0}`
+		if got := parseAs(&Syntax{Format: JSONL}, line); strings.Contains(got, "bytes are lost") != isLost {
+			t.Errorf("%s: got %s", line, got)
+		}
+		for _, got := range []string{parseAs(&Syntax{Format: JSONL, Force: true}, line), parseAs(&Syntax{Format: JSONL}, "{"+fields+"}")} {
+			if strings.Contains(got, "bytes are lost") {
+				t.Errorf("%s with Force, or from another program: got %s", line, got)
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package format
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
@@ -12,7 +11,7 @@ import (
 // A Syntax says how lines become records.
 type Syntax struct {
 	Format Format
-	// Separator ends the key in a line of the format Values or Decoded. A line without it has no key.
+	// Separator ends the key in a line of the format Values or Decoded.
 	Separator []byte
 	// EmptyIsNull makes an empty key or value null in these formats.
 	EmptyIsNull bool
@@ -22,8 +21,9 @@ type Syntax struct {
 	Encoder Encoder
 	// Router, unless it is nil, has the last word on the partition of each line that isn't plain.
 	Router Router
-	// AllowLostBytes takes a record of rpk although it has the escape \ufffd, which rpk prints for each byte that isn't UTF-8.
-	AllowLostBytes bool
+	// Force takes lines that are valid, but don't mean what their writer wants: a line without the separator or with one within its key,
+	// a spreadsheet's quotes, and a record of rpk that has lost bytes.
+	Force bool
 }
 
 // IsPlain reports whether each line is only a value.
@@ -56,13 +56,17 @@ func (p *Parser) ParseAs(s *Syntax, line []byte, r *ProducerRecord) (err error) 
 	if p.unescaped == nil {
 		p.unescaped = make([]byte, 0, 1<<10) // so that an empty key or value is a part of it, and not nil
 	}
-	p.line, p.pos, p.unescaped, p.headers, p.ignored = usertext.TrimLine(line), 0, p.unescaped[:0], p.headers[:0], ""
+	p.line = usertext.TrimLine(line)
+	p.pos = 0
+	p.unescaped = p.unescaped[:0]
+	p.headers = p.headers[:0]
 	p.partition = nil
 	switch s.Format {
 	case Values:
-		r.Key, r.Value = s.cutKey(line)
+		p.line = line
+		err = p.splitLine(s, r)
 	case TSV:
-		err = p.parseTSV(r)
+		err = p.parseTSV(s, r)
 	case Decoded:
 		err = p.parseDecoded(s, r)
 	default:
@@ -75,27 +79,13 @@ func (p *Parser) ParseAs(s *Syntax, line []byte, r *ProducerRecord) (err error) 
 	return err
 }
 
-// Ignored returns "key" or "value" if the last line has that twice, and its field "decoded" differs and was ignored.
-func (p *Parser) Ignored() string { return p.ignored }
-
-func (s *Syntax) cutKey(line []byte) (key, value []byte) {
-	key, value, ok := bytes.Cut(line, s.Separator)
-	if !ok || len(s.Separator) == 0 {
-		key, value = nil, line
-	}
-	if s.EmptyIsNull && len(key) == 0 {
-		key = nil
-	}
-	if s.EmptyIsNull && len(value) == 0 {
-		value = nil
-	}
-	return key, value
-}
-
 // parseDecoded parses a line of the format Decoded.
 func (p *Parser) parseDecoded(s *Syntax, r *ProducerRecord) (err error) {
-	var value []byte
-	switch r.Key, value = s.cutKey(p.line); {
+	if err := p.splitLine(s, r); err != nil {
+		return err
+	}
+	value := r.Value
+	switch {
 	case s.Encoder == nil:
 		err = fmt.Errorf("%w is known", ErrNoSchema)
 	case value == nil:
@@ -104,7 +94,7 @@ func (p *Parser) parseDecoded(s *Syntax, r *ProducerRecord) (err error) {
 		p.unescaped, err = s.Encoder.EncodeValue(p.unescaped, r, value)
 	}
 	if err != nil {
-		return invalidLine(p.decodedProblem(s, err))
+		return invalidLine(p.decodedProblem(err, len(p.line)-len(value)))
 	}
 	return nil
 }

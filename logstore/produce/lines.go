@@ -53,7 +53,6 @@ func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encode
 	if len(start) > 0 {
 		from = bytes.IndexByte(lines, '\n') + 1
 		line := append(start, lines[:from-1]...)
-		e.noteEncoding(line, from)
 		err = e.addLine(line, from)
 	}
 	if err == nil {
@@ -158,7 +157,6 @@ func (e *encodedLines) addLines(lines []byte, from, to, cores int) error {
 
 // addRecords adds the records of lines[from:to].
 func (e *encodedLines) addRecords(lines []byte, from, to int) error {
-	e.noteEncoding(lines[from:to], to)
 	for from < to {
 		next := from + bytes.IndexByte(lines[from:to], '\n') + 1
 		if err := e.addLine(lines[from:next-1], next); err != nil {
@@ -181,16 +179,6 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	*r = format.ProducerRecord{Timestamp: e.to.Now}
 	if err := e.parser.ParseAs(&e.syntax, line, r); err != nil {
 		return &inputError{end, err}
-	}
-	e.noteIgnored(end)
-	if isSuspect(r) || e.mayHaveQuotes(r) {
-		e.noteSuspect(line, r, end)
-	}
-	if len(r.Key) == 0 {
-		e.noteEmptyRow(line, end)
-	}
-	if r.Key == nil {
-		e.noteKeyless(line, end)
 	}
 	partition, err := e.route(r)
 	if err != nil {

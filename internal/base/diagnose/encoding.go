@@ -42,13 +42,3 @@ func hasControls(text []byte) bool {
 }
 
 func isPrintable(c byte) bool { return c >= ' ' && c <= '~' }
-
-// Replaced returns a warning without a position if a key or value is binary data with U+FFFD in it. Programs such as jq put that
-// character in the place of bytes that aren't UTF-8.
-func Replaced(data []byte) Warning {
-	if !bytes.Contains(data, []byte("\ufffd")) || !hasControls(data) || !utf8.Valid(data) {
-		return Warning{}
-	}
-	return Warning{Message: "binary data has the character U+FFFD, so a program such as rpk or jq has probably lost bytes of it", Advice: Always(
-		"export the records with klogfs cat --format jsonl, which has binary data in base64")}
-}

@@ -3,39 +3,31 @@ package diagnose
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 )
 
-// EmptyRow returns a warning without a position if a line has only separators. A spreadsheet has such rows below its title.
-func EmptyRow(line, separator []byte) Warning {
-	if len(separator) == 0 || !bytes.HasPrefix(line, separator) {
-		return Warning{}
-	}
-	for bytes.HasPrefix(line, separator) {
-		line = line[len(separator):]
-	}
-	if len(line) > 0 && string(line) != "\r" {
-		return Warning{}
-	}
-	return Warning{Message: "an empty row is taken for a record", Advice: Always("remove empty rows, and any title above them")}
-}
-
-// CutKey returns a warning without a position if the first separator of a line, which follows keySize bytes, is within JSON.
-func CutKey(line []byte, keySize int, separator []byte) Warning {
-	if keySize == 0 || !isOneOf(line[0], `{["`) || endOfJSON(line[:keySize]) > 0 {
-		return Warning{}
-	}
-	if line[0] == '"' && IsOfCSV(separator) { // these are a spreadsheet's quotes
-		return Warning{}
+// CutsKey reports whether the first separator of a line, which follows keySize bytes, is within JSON. The line begins with an object,
+// an array or a string.
+func CutsKey(line []byte, keySize int, separator []byte) bool {
+	if endOfJSON(line[:keySize]) > 0 {
+		return false
 	}
 	end := endOfJSON(line)
 	rest := bytes.TrimLeft(line[end:], " \r")
 	isKey := line[0] == '{' || len(rest) == 0 || bytes.HasPrefix(rest, separator) // a line of a log may begin with [1, 2] or a quote
-	if end == 0 || !isKey || !json.Valid(line[:end]) {
-		return Warning{}
-	}
-	return Warning{Message: fmt.Sprintf("the first separator %q is within JSON, and ends the key there", separator), Advice: Always(
-		`put a separator after the key that no key has, such as a tab with -K '\t', or use --format jsonl`)}
+	return end > 0 && isKey && json.Valid(line[:end])
+}
+
+// IsQuotedCell reports whether a field has quotes around it, and doubled ones within, as a spreadsheet saves text with quotes. Without
+// doubled ones, the field may as well be a string of JSON.
+func IsQuotedCell(field []byte) bool {
+	return len(field) > 0 && field[0] == '"' && hasDoubledQuotes(field)
+}
+
+func hasDoubledQuotes(field []byte) bool {
+	field = bytes.TrimSuffix(field, []byte("\r"))
+	inner, isClosed := bytes.CutSuffix(field[1:], []byte(`"`))
+	pairs := bytes.Count(inner, []byte(`""`))
+	return isClosed && pairs > 0 && bytes.Count(inner, []byte(`"`)) == 2*pairs
 }
 
 // endOfJSON returns the position after the object, array or string that a text begins with, or 0. It only matches brackets and quotes.

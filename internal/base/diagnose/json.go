@@ -5,6 +5,9 @@ import (
 	"unicode/utf8"
 )
 
+// NotUTF8 is the reason and the advice for text in another encoding.
+const NotUTF8 = "the text is not UTF-8; convert it with iconv, such as iconv -f WINDOWS-1252 -t UTF-8 for a file from Excel"
+
 // jsonMistakes has what people type or paste into JSON.
 var jsonMistakes = []struct{ start, advice string }{
 	{"```", "remove the code fence of Markdown"},
@@ -29,7 +32,7 @@ func JSONAdvice(rest []byte) string {
 		return "remove the comma before the closing bracket"
 	}
 	if r, size := utf8.DecodeRune(rest); r == utf8.RuneError && size == 1 {
-		return windows1252Advice
+		return NotUTF8
 	}
 	return ""
 }

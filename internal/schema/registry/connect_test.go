@@ -59,18 +59,3 @@ func TestConnectPayloadsAreRefused(t *testing.T) {
 	s.version("avro-value", 1, 1, withField("a"), "")
 	must(t, s.write("avro", format.JSONL, `{"decoded":{"key":7,"value":{"a":"x"}}}`))
 }
-
-func TestIgnoredEditsOfConnectPayloads(t *testing.T) {
-	s := newSite(t)
-	start := `{"value":` + string(format.AppendJSONBytes(nil, []byte(connectValue))) + `,"decoded":{"key":null,"value":`
-	for decoded, differs := range map[string]bool{connectShown: false, `{"a":1, "d":"1970-01-02"}`: false, `{"d":"1970-01-03","a":1.0}`: true, "null": true} {
-		var got warnings
-		w := s.writer("t", format.JSONL, registry.Choice{})
-		w.SetHost(&got)
-		_, err := w.Write([]byte(start + decoded + `,"valueSchema":{"type":"connect-json"}}}` + "\n"))
-		must(t, err)
-		if differs != (len(got) > 0) {
-			t.Errorf("%s: got the warnings %q", decoded, got)
-		}
-	}
-}

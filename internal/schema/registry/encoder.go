@@ -28,8 +28,6 @@ type Encoder struct {
 	decoding func() *edition
 	// wait is nil, or as in WaitWith.
 	wait func(lookUp func()) error
-	// nullWarning is for the first key that is the string "null".
-	nullWarning sync.Once
 	// checkTopic is nil, or as in CheckTopicWith. takesJSON is set once the topic is known to take plain JSON.
 	checkTopic func() error
 	takesJSON  atomic.Bool

@@ -2,7 +2,6 @@ package registry_test
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 
 	"klogfs/internal/schema/registry"
@@ -44,13 +43,11 @@ func TestCopyToOtherRegistry(t *testing.T) {
 		logstore.ProducerRecord{Key: []byte("plain"), Value: []byte(`{"a":"y"}`)})
 	to.add("want", logstore.ProducerRecord{Key: encoded(2, "k"), Value: encoded(1, "x")}, logstore.ProducerRecord{},
 		logstore.ProducerRecord{Key: encoded(2, "plain"), Value: encoded(1, "y")})
-	var got warnings
 	w := to.writer("t", format.JSONL, registry.Choice{})
 	w.SetEncoder(to.registry.NewEncoder(logstore.TopicPartition{Topic: "t"}, registry.ParseChoice("t-key", ""), registry.ParseChoice("t-value", "")))
-	w.SetHost(&got)
 	_, err := w.Write([]byte(from.records("t")))
 	must(t, err)
-	must(t, compare(to.records("t")+strings.Join(got, "\n"), to.records("want")))
+	must(t, compare(to.records("t"), to.records("want")))
 
 	_, err = w.Write([]byte(`{"key":"\u0000\u0000\u0000\u0000\u0001\u0002k","value":null}` + "\n")) // as kcat -J has it
 	checkError(t, err, "key: it has a schema ID")
@@ -80,18 +77,5 @@ func TestSubjectsInContexts(t *testing.T) {
 	for _, subject := range []string{"things-value", ":.prod:things-value"} {
 		_, err := s.writer("t", format.Decoded, registry.ParseChoice(subject, "")).Write([]byte(line("b", "x")))
 		checkError(t, err, "another subject has its ID 1 too")
-	}
-}
-
-func TestIgnoredEditOfNumber(t *testing.T) {
-	s := newSite(t)
-	for decoded, want := range map[string]int{"7": 0, "8": 1} {
-		var got warnings
-		w := s.writer("t", format.JSONL, registry.Choice{})
-		w.SetHost(&got)
-		_, err := w.Write([]byte(`{"value":"\u0000\u0000\u0000\u0007","decoded":{"key":null,"value":` + decoded + `,"valueSchema":{"type":"int"}}}` + "\n"))
-		if err != nil || len(got) != want {
-			t.Errorf("%s: got %v and the warnings %q", decoded, err, got)
-		}
 	}
 }

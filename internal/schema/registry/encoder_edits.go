@@ -2,16 +2,24 @@ package registry
 
 import (
 	"bytes"
+	"encoding/binary"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
+	"unicode/utf8"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
 	"klogfs/internal/schema/value"
 	"klogfs/logstore/format"
 )
+
+// This file finds lines whose field "decoded" contradicts their key or value. They are refused, so a copy must never look like one, even
+// after jq has printed it, or if the destination has another registry.
 
 const maxPooledText = 16 << 10
 
@@ -28,50 +36,80 @@ func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, ha
 	return ""
 }
 
-// disagrees reports whether data has a known schema, and the field "decoded" has something else for it.
-func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []byte) (differs bool) {
+// disagrees reports whether the meaning of data is known, and the field "decoded" has something else for it.
+func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []byte) bool {
 	about := s.aboutIn(decoded)
-	if bytes.Contains(about, []byte(`"`+serde.ConnectJSON+`"`)) {
+	switch {
+	case data == nil && about != nil: // klogfs prints no schema for null, so the user has made it null
+		return false
+	case hasWord(about, string(serde.ConnectJSON)):
 		return e.connectDisagrees(s, data, decoded)
-	}
-	if hasSimpleType(about) {
+	case hasWord(about, "window", "int", "long", "double"):
 		return e.simpleDisagrees(r, s, data, decoded)
-	}
-	if e.fileOf(s) != nil && (bytes.Contains(about, []byte(`"file"`)) || bytes.Contains(about, []byte(`"`+serde.Glue+`"`))) {
+	case e.fileOf(s) != nil && (bytes.Contains(about, []byte(`"file"`)) || bytes.Contains(about, []byte(`"`+serde.Glue+`"`))):
 		return e.fileDisagrees(s, data, decoded)
+	case hasWord(about, "type") && hasWord(about, string(serde.Text), string(serde.JSON)):
+		return plainDisagrees(s, data, decoded)
+	case about == nil && isPlainText(r, s, data):
+		isKeyAdded := s == keySide && bytes.HasPrefix(decoded, []byte(`{"key":null,`))
+		return !isKeyAdded && plainDisagrees(s, data, decoded)
 	}
-	if s == valueSide && isPlainJSON(r, data, about) {
-		return textDisagrees(s, data, decoded)
-	}
+	return e.schemaDisagrees(r, s, data, decoded)
+}
+
+// schemaDisagrees is like disagrees, for data that may have a schema ID.
+func (e *Encoder) schemaDisagrees(r *format.ProducerRecord, s *side, data, decoded []byte) bool {
 	buf := texts.Get().(*[maxPooledText]byte)
 	defer texts.Put(buf)
-	name := append(append(append(buf[:0], '"'), s.name...), `":`...)
-	member, id := e.decode(name, r, s, data)
-	text := member[len(name):]
-	if len(text) == 0 || bytes.Contains(decoded, append(member, ',')) { // the usual case: a copy of records.jsonl
-		return false
-	}
-	// jq spells numbers and strings in its own way, so compare what the JSON would become.
-	_ = withParsed(decoded, func(v *value.Value) error { // if that fails, nothing is known
-		if v.Member(s.name) == nil || bytes.Equal(v.Member(s.name).Raw, text) {
-			return nil
-		}
-		edited := format.ProducerRecord{Headers: slices.Clone(r.Headers)}
+	text, id := e.decode(buf[:0], r, s, data)
+	return compareMember(s, text, decoded, func(all, stored *value.Value) bool {
 		var c Choice
-		if about := v.Member(s.about); about != nil {
-			if err := c.parse(about); err != nil {
-				return err
-			}
+		if about := all.Member(s.about); about != nil && c.parse(about) != nil {
+			return false
 		}
 		c.ID = id
-		encoded, err := e.appendWithSchema(nil, &edited, s, v.Member(s.name), &c)
-		if differs = err != nil; !differs {
-			again, _ := e.decode(nil, &edited, s, encoded)
-			differs = !bytes.Equal(again, text)
+		// A value has several spellings, such as a union with or without its tag, so compare what the JSON would become.
+		edited := format.ProducerRecord{Headers: slices.Clone(r.Headers)}
+		encoded, err := e.appendWithSchema(nil, &edited, s, all.Member(s.name), &c)
+		if err != nil { // the edit doesn't fit, or the ID means another schema here
+			return mayBeEditOf(all.Member(s.name), stored)
 		}
-		return nil
+		again, _ := e.decode(nil, &edited, s, encoded)
+		differs := false
+		_ = withParsed(again, func(v *value.Value) error { // if that fails, nothing is known
+			differs = !isSameJSON(v, stored)
+			return nil
+		})
+		return differs
 	})
-	return differs
+}
+
+// mayBeEditOf reports whether JSON has the shape of a stored value, apart from fields that were only added or only removed.
+func mayBeEditOf(v, stored *value.Value) bool {
+	if v.Kind != value.Object || stored.Kind != value.Object {
+		return v.Kind == value.Null || v.Kind != value.Object && stored.Kind != value.Object
+	}
+	shared := 0
+	for _, m := range v.Children {
+		if stored.Member(string(m.Name)) != nil {
+			shared++
+		}
+	}
+	return shared == min(len(v.Children), len(stored.Children))
+}
+
+// isPlainText reports whether data is null, or text without a schema ID.
+func isPlainText(r *format.ProducerRecord, s *side, data []byte) bool {
+	hasIDHeader := lastHeader(r.Headers, s.header) >= 0 || s == valueSide && hasValueID(r)
+	return !hasIDHeader && utf8.Valid(data) && bytes.IndexByte(data, 0) < 0
+}
+
+// plainDisagrees is like disagrees, for data without a schema. The field "decoded" may have it as JSON, or as a string.
+func plainDisagrees(s *side, data, decoded []byte) bool {
+	if json.Valid(data) && !textDisagrees(s, data, decoded) {
+		return false
+	}
+	return textDisagrees(s, format.AppendJSONBytes(nil, data), decoded)
 }
 
 // aboutIn returns the start of "keySchema" or "valueSchema" in the field "decoded" as klogfs prints it, or nil.
@@ -84,17 +122,27 @@ func (s *side) aboutIn(decoded []byte) []byte {
 	return about
 }
 
-// hasSimpleType reports whether a result of aboutIn has a number or a window.
-func hasSimpleType(about []byte) bool {
-	return slices.ContainsFunc([]string{`"window"`, `"int"`, `"long"`, `"double"`}, func(word string) bool { return bytes.Contains(about, []byte(word)) }) &&
-		!bytes.Contains(about, []byte(`"branches"`))
+// hasWord reports whether a result of aboutIn has one of some strings. The branches of a union may have any name, so they have none.
+func hasWord(about []byte, words ...string) bool {
+	has := func(word string) bool { return bytes.Contains(about, []byte(`"`+word+`"`)) }
+	return slices.ContainsFunc(words, has) && !has("branches")
 }
 
-// simpleDisagrees is like disagrees, for such a side. It has only one encoding, so the bytes can be compared.
+// simpleDisagrees is like disagrees, for a number or a window. It has only one encoding, so the bytes can be compared.
 func (e *Encoder) simpleDisagrees(r *format.ProducerRecord, s *side, data, decoded []byte) (differs bool) {
-	_ = withParsed(decoded, func(v *value.Value) error { // if that fails, nothing is known
-		_, encoded, err := e.encodeMember(nil, &format.ProducerRecord{Headers: slices.Clone(r.Headers)}, s, v, nil)
-		differs = v.Member(s.name) != nil && !errors.Is(err, format.ErrNoSchema) && !bytes.Equal(encoded, data)
+	_ = withParsed(decoded, func(all *value.Value) error { // if that fails, nothing is known
+		v := all.Member(s.name)
+		if v == nil {
+			return nil
+		}
+		_, encoded, err := e.encodeMember(nil, &format.ProducerRecord{Headers: slices.Clone(r.Headers)}, s, all, nil)
+		switch {
+		case v.Kind == value.Number && len(data) == 8 && isSameNumber(string(v.Text), fmt.Sprint(int64(binary.BigEndian.Uint64(data)))):
+		case err != nil: // a schema in a window may be another one here
+			differs = !errors.Is(err, format.ErrNoSchema) && e.fileOf(s) == nil && !bytes.Contains(s.aboutIn(decoded), []byte(`"id"`))
+		default:
+			differs = !bytes.Equal(encoded, data)
+		}
 		return nil
 	})
 	return differs
@@ -133,28 +181,46 @@ func (e *Encoder) answerOf(from *answers, id schema.ID) (*answer, error) {
 }
 
 // textDisagrees reports whether the field "decoded" has other JSON for a side than a payload, which may be empty.
-func textDisagrees(s *side, payload, decoded []byte) (differs bool) {
-	if len(payload) == 0 || bytes.Contains(decoded, slices.Concat([]byte(`"`+s.name+`":`), payload, []byte(","))) {
+func textDisagrees(s *side, payload, decoded []byte) bool {
+	return compareMember(s, payload, decoded, func(_, _ *value.Value) bool { return true })
+}
+
+// compareMember is like textDisagrees, but leaves the verdict on other JSON to a function. That gets the field "decoded" and the payload.
+func compareMember(s *side, payload, decoded []byte, judge func(all, stored *value.Value) bool) (differs bool) {
+	if len(payload) == 0 || s.isPrinted(payload, decoded) { // the usual case: a copy of records.jsonl
 		return false
 	}
-	_ = withParsed(decoded, func(v *value.Value) error { // if that fails, nothing is known
+	_ = withParsed(decoded, func(all *value.Value) error { // if that fails, nothing is known
 		return withParsed(payload, func(stored *value.Value) error {
-			differs = v.Member(s.name) != nil && !isSameJSON(v.Member(s.name), stored)
+			v := all.Member(s.name)
+			differs = v != nil && !isSameJSON(v, stored) && judge(all, stored)
 			return nil
 		})
 	})
 	return differs
 }
 
-// isSameJSON ignores what jq changes: the spelling of numbers and strings, and the order of members.
+// isPrinted reports whether the field "decoded" has a payload where klogfs prints it: the key comes first, and the value before the schemas.
+func (s *side) isPrinted(payload, decoded []byte) bool {
+	if s == keySide {
+		rest, isFirst := bytes.CutPrefix(decoded, []byte(`{"key":`))
+		return isFirst && bytes.HasPrefix(rest, payload) && bytes.HasPrefix(rest[len(payload):], []byte(","))
+	}
+	end := bytes.LastIndex(decoded, []byte(`,"keySchema":`))
+	if end < 0 {
+		end = bytes.LastIndex(decoded, []byte(`,"valueSchema":`))
+	}
+	before, isLast := bytes.CutSuffix(decoded[:max(end, 0)], payload)
+	return isLast && bytes.HasSuffix(before, []byte(`,"value":`))
+}
+
+// isSameJSON reports whether jq may print a for b. It changes the spelling of numbers and strings, and the order of members.
 func isSameJSON(a, b *value.Value) bool {
 	switch {
 	case a.Kind != b.Kind || len(a.Children) != len(b.Children):
 		return false
-	case a.Kind == value.Number && (bytes.ContainsAny(a.Text, ".eE") || bytes.ContainsAny(b.Text, ".eE")):
-		x, _ := strconv.ParseFloat(string(a.Text), 64) // one that is too large is an infinity
-		y, _ := strconv.ParseFloat(string(b.Text), 64)
-		return x == y
+	case a.Kind == value.Number:
+		return isSameNumber(string(a.Text), string(b.Text))
 	case a.Kind != value.Array && a.Kind != value.Object:
 		return bytes.Equal(a.Text, b.Text)
 	}
@@ -166,4 +232,14 @@ func isSameJSON(a, b *value.Value) bool {
 		}
 	}
 	return true
+}
+
+// isSameNumber reports whether jq may print a for b. Before 1.7, it rounds a long integer to the shortest text of its float.
+func isSameNumber(a, b string) bool {
+	x, _ := strconv.ParseFloat(a, 64) // one that is too large is an infinity
+	y, _ := strconv.ParseFloat(b, 64)
+	if strings.ContainsAny(a+b, ".eE") {
+		return x == y
+	}
+	return a == b || a == strconv.FormatFloat(y, 'f', -1, 64)
 }

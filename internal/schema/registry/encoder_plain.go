@@ -1,8 +1,6 @@
 package registry
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -48,10 +46,4 @@ func (e *Encoder) encodeOrCopy(buf []byte, r *format.ProducerRecord, v *value.Va
 		e.takesJSON.Store(true)
 	}
 	return e.encode(buf, r, valueSide, v, Choice{simple: serde.JSON})
-}
-
-// isPlainJSON reports whether the value of a line is JSON without a schema. about is a result of aboutIn.
-func isPlainJSON(r *format.ProducerRecord, data, about []byte) bool {
-	saysNoMore := about == nil || bytes.Contains(about, []byte(`"`+serde.JSON+`"`))
-	return saysNoMore && !hasValueID(r) && json.Valid(data)
 }

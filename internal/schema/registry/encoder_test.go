@@ -31,14 +31,6 @@ func (s *site) version(subject string, version, id int, text, more string) {
 	})
 }
 
-// warnings is a produce.Host.
-type warnings []string
-
-func (*warnings) Hold(int) error { return nil }
-func (w *warnings) Warn(line int64, _, detail string) {
-	*w = append(*w, fmt.Sprint(line, ": ", detail))
-}
-
 func (s *site) writer(topic string, f format.Format, value registry.Choice) *produce.LineWriter {
 	p := s.topic(topic)
 	w := produce.NewLineWriter(p, f)
@@ -185,23 +177,6 @@ func TestUndecodedValuesAreWrittenBack(t *testing.T) {
 	s.add("t", value(1, "x"), value(9, "unknown"), logstore.ProducerRecord{})
 	must(t, s.write("copy", format.Decoded, s.text("t")))
 	must(t, compare(s.records("copy"), s.records("t")))
-}
-
-func TestIgnoredEdits(t *testing.T) {
-	s := newSite(t)
-	s.version("t-value", 1, 1, withField("a"), "")
-	const start = `{"key":null,"value":"\u0000\u0000\u0000\u0000\u0001\u0002x","decoded":{"key":null,"value":`
-	for decoded, differs := range map[string]bool{`{"a":"x"}`: false, `{ "a": "\u0078" }`: false, `{"a":"y"}`: true, `{"b":1}`: true, `null`: true} {
-		var got warnings
-		w := s.writer("t", format.JSONL, registry.Choice{})
-		w.SetHost(&got)
-		_, err := w.Write([]byte(`{"value":"plain"}` + "\n" + strings.Repeat(start+decoded+`,"valueSchema":{"id":1}}}`+"\n", 2)))
-		must(t, err)
-		if differs && (len(got) != 1 || !strings.HasPrefix(got[0], `2: "value" is stored`)) || !differs && got != nil {
-			t.Errorf("%s: got the warnings %q", decoded, got)
-		}
-	}
-	checkCount(t, s.text("t"), line("a", "x"), 10)
 }
 
 // If the registry can't be asked, a key must not be taken for one without a schema.

@@ -22,16 +22,7 @@ func (e *Encoder) encodeSeparatedKey(buf []byte, r *format.ProducerRecord) (_, k
 			return buf, r.Key, e.checkPlainKey(r.Key)
 		}
 	}
-	buf, key, err = e.encodeBytes(buf, r, keySide, r.Key)
-	if key != nil && string(r.Key) == "null" && e.textRuleOf(keySide) != onlyJSON {
-		e.nullWarning.Do(e.warnOfNull)
-	}
-	return buf, key, err
-}
-
-// warnOfNull is needed because Kafka's console consumers print null for a record without a key.
-func (e *Encoder) warnOfNull() {
-	e.r.opts.Log.Warn(`the key null is taken as the string "null"; write it in quotes to confirm that, or for no key, leave it empty and give -Z`)
+	return e.encodeBytes(buf, r, keySide, r.Key)
 }
 
 // A textRule says what a key or value is that is given as text, and is valid JSON.

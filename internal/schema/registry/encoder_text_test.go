@@ -61,9 +61,6 @@ func TestKeysAsText(t *testing.T) {
 				t.Errorf("%s, the key %s: got %s, want %s", c.schema, text, got, want)
 			}
 		}
-		if warns := strings.Contains(s.log.String(), "the key null"); warns != (c.want["null"] == `"null"`) {
-			t.Errorf("%s: the log has %q", c.schema, s.log)
-		}
 	}
 }
 

@@ -164,7 +164,10 @@ func (e *Encoder) isErrorOfFile(text []byte) bool {
 
 // fileDisagrees is like disagrees, for a side that was decoded with the user's file.
 func (e *Encoder) fileDisagrees(s *side, data, decoded []byte) bool {
-	p := payload{Payload: schema.Payload{Data: data}, debezium: e.serde.Debezium, isGlue: e.serde.Glue != ""}
-	text, _ := e.r.decoders.decode(nil, e.fileOf(s), &p) // a record that can't be decoded is copied all the same
-	return textDisagrees(s, text, decoded)
+	differs := func(debezium bool) bool {
+		p := payload{Payload: schema.Payload{Data: data}, debezium: debezium, isGlue: e.serde.Glue != ""}
+		text, _ := e.r.decoders.decode(nil, e.fileOf(s), &p) // a record that can't be decoded is copied all the same
+		return textDisagrees(s, text, decoded)
+	}
+	return differs(e.serde.Debezium) && differs(!e.serde.Debezium) // the line doesn't tell with which option it was printed
 }

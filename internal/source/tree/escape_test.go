@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"net/url"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -23,6 +24,18 @@ func TestNames(t *testing.T) {
 	for _, escaped := range []string{"%2f", "%61", "%", "%zz", "a/b", "\xff", ""} {
 		if name, ok := Unescape(escaped); ok {
 			t.Errorf("%q is not an escaped name, but was unescaped as %q", escaped, name)
+		}
+	}
+}
+
+// A name is percent-encoded as in a URL.
+func TestEachPairOfBytes(t *testing.T) {
+	for pair := range 1 << 16 {
+		name := string([]byte{byte(pair >> 8), byte(pair)})
+		escaped, ok := Escape(name)
+		got, err := url.PathUnescape(escaped)
+		if !ok || err != nil || got != name || !utf8.ValidString(escaped) || strings.ContainsAny(escaped, "/\x00") {
+			t.Fatalf("%q was escaped as %q, which stands for %q: %v", name, escaped, got, err)
 		}
 	}
 }
