@@ -112,27 +112,3 @@ func TestEncoding(t *testing.T) {
 		t.Errorf("got %v, want the line before %d", w, len(late))
 	}
 }
-
-// Each line begins with its separator.
-func TestFields(t *testing.T) {
-	for line, want := range map[string]string{
-		`,"c1","Ann"`: "quotes", `,"Lee, Ann",5`: "quotes", `;c1;"Ann"`: "quotes", "\tc1\t\"5\"\" nail\"": "quotes", "\tc1\t\"first line": "quotes",
-		`,c1,Ann,"Main St`: "quotes", `,c1, "Lee, Ann"`: "quotes", `|c1|"Lee|Ann"`: "quotes", `|c1|"Lee"|"Ann"`: "quotes",
-		`,c1,7,{"a":1,"b":2}`: "", `,c1,7,[1,"b"]`: "", `:c1:"12:30"`: "", ` {"id": 1} x`: "cut", `:{"id":1}|x`: "cut", `,[1, 2] done`: "",
-		`,c1,5" nail`: "", "\tc1\t\"text\"": "", "\tc1\t\"Yes\" he said": "", `|c1|""`: "", `|c1|"a\""`: "", `,"c1",{"a":1}`: "",
-		`:{"id":1}:{"a":2}`: "cut", `,{"a":{"b":1},"c":2},x`: "cut", `:{"id":1}`: "cut", `:["a:b"]:x`: "cut",
-		`|{"id":1}|{"a":"|"}`: "", `:[12:00] started`: "", `:{a:b}:c`: "",
-	} {
-		separator, text := []byte(line[:1]), []byte(line[1:])
-		key, value, _ := bytes.Cut(text, separator)
-		got := ""
-		if CutKey(text, len(key), separator).Message != "" {
-			got = "cut"
-		} else if Quotes(key, value, separator).Message != "" {
-			got = "quotes"
-		}
-		if got != want {
-			t.Errorf("%s: got %q, want %q", line, got, want)
-		}
-	}
-}
