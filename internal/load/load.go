@@ -34,8 +34,8 @@ type Options struct {
 	Force bool
 	// AnyCodec lets a mount encode plain lines, with its own codec.
 	AnyCodec bool
-	// WarnOfRecords asks for a warning if lines of the format Values look like whole records in JSON.
-	WarnOfRecords bool
+	// FormatIsDefault is set if the user hasn't chosen the format Values. Whole records, indented JSON and UTF-16 are then refused.
+	FormatIsDefault bool
 	// Warn gets one warning of each kind, and BadLine the first bad lines of a dry run. Run calls them from another
 	// goroutine, one at a time. They must not be nil.
 	Warn    func(message string)
