@@ -30,7 +30,8 @@ func produceCommand() *cli.Command {
   klogfs cat --json data orders | klogfs produce --json kafka://broker:9092 orders
 
 Stores each line as a record in a topic that exists. SOURCE is kafka://HOST:PORT, a mount point or log directories. Without
-FILE, or for -, the command reads standard input. At the first bad line, it stops and says how much is stored.`,
+FILE, or for -, the command reads standard input. At the first bad line, it stops and says how much is stored.
+Without --format, it refuses indented JSON and the lines of cat --json.`,
 		OnUsageError: usageError,
 		Action:       produceAction,
 		Flags:        slices.Concat(produceFlags(), produceSchemaFlags(), schemaFlags(), sourceFlags()),
@@ -49,7 +50,7 @@ func produceFlags() []cli.Flag {
 			&cli.StringFlag{Name: "key-separator", Aliases: []string{"K"}, Usage: "split each line into key and value at the first `TEXT`"},
 			boolFlag("empty-as-null", "store an empty key or value as null", "Z"),
 			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record"},
-			boolFlag("force", "take input that looks wrong, such as a binary file"),
+			boolFlag("force", "take input that looks wrong, such as a compressed file"),
 		),
 		group("Destination",
 			&cli.StringFlag{Name: "topic", Usage: "store in `TOPIC`, in place of the argument"},
@@ -92,7 +93,6 @@ func produceAction(c *cli.Context) error {
 		return name == topic || opts.Syntax.Format.Decodes() && name == c.String("schemas-topic")
 	}
 	out := newProduceOutput(c, inputs, &opts)
-	warnOfHeaders(&opts)
 	schemas, err := newRegistry(c, registry.Options{Log: slog.New(warnings{report: func(err error) { opts.Warn(err.Error()) }})})
 	if err != nil {
 		return err

@@ -25,7 +25,8 @@ import (
 
 // produceOptions checks the flags of produce. It returns those for the source apart.
 func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, err error) {
-	opts = load.Options{DryRun: c.Bool("dry-run"), AnyCodec: !c.IsSet("compression"), WarnOfRecords: !c.IsSet("format") && !c.Bool("json")}
+	opts = load.Options{DryRun: c.Bool("dry-run"), AnyCodec: !c.IsSet("compression")}
+	opts.FormatIsDefault = !c.IsSet("format") && !c.Bool("json")
 	store = logstore.Options{MustExist: true, ReadOnly: opts.DryRun}
 	store.Isolation = logstore.ReadUncommitted // the newest records show how others write, also behind an open transaction
 	if store.Compression, err = batch.ParseCodec(c.String("compression")); err != nil {
@@ -68,6 +69,10 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 		if name == "" || !utf8.ValidString(name) {
 			return s, usage("-H %q is not NAME=VALUE with a name in UTF-8, such as trace=7f3a", header)
 		}
+		if hasValueInName(name, value) && !c.Bool("force") {
+			name, _, _ = strings.Cut(name, ":") // the rest may be a token
+			return s, usage("-H %s:…: write -H %[1]s=VALUE; if the colon is a part of the header's name, add --force", name)
+		}
 		h := batch.RecordHeader{Key: []byte(name)}
 		if hasValue {
 			h.Value = []byte(value)
@@ -91,16 +96,12 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 	return s, err
 }
 
-// warnOfHeaders warns of -H NAME:VALUE, as curl and rpk take it. It doesn't print the value, which may be a token.
-func warnOfHeaders(opts *load.Options) {
-	for _, h := range opts.Syntax.Headers {
-		name, rest, hasColon := strings.Cut(string(h.Key), ":")
-		isPadding := len(h.Value) > 0 && strings.Trim(string(h.Value), "=") == ""        // of base64
-		isValue := strings.ContainsAny(rest, ` "&,;?{`) || strings.Contains(rest, "://") // a name may have a colon, or be a URL
-		if hasColon && (len(h.Value) == 0 || isPadding || isValue) {
-			opts.Warn(fmt.Sprintf("-H %s:…: the colon and what follows it are taken for a part of the header's name: write -H %[1]s=VALUE", name))
-		}
-	}
+// hasValueInName reports whether -H has got NAME:VALUE, as curl and rpk take it.
+func hasValueInName(name, value string) bool {
+	_, rest, hasColon := strings.Cut(name, ":")
+	lacksValue := strings.Trim(value, "=") == ""                                     // base64 ends with =
+	isValue := strings.ContainsAny(rest, ` "&,;?{`) || strings.Contains(rest, "://") // a name may have a colon, or be a URL
+	return hasColon && (lacksValue || isValue)
 }
 
 var separatorEscape = lazy.Regexp(`\\(x[[:xdigit:]]{0,2}|[tnr\\])`)

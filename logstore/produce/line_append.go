@@ -16,9 +16,6 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		w.advance(1)
 		return from, nil
 	}
-	if err := w.checkStart(b[from:]); err != nil {
-		return 0, w.badLine(b[:from], err)
-	}
 	queue, isBehind := w.host.(hosts.Queueing)
 	if to, ok := w.to.(gatherer); ok && !isBehind && w.mayGather(b[from:]) {
 		// Each writer of a shared batch that fails tries again, so there must be only one batch.

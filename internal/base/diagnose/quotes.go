@@ -53,32 +53,3 @@ func isCell(field, separator []byte) bool {
 	}
 	return isOfSpreadsheet(separator) && bytes.Contains(inner, separator) || bytes.Contains(inner, []byte(`""`)) && !json.Valid(field)
 }
-
-// QuotedCommas warns of the first value with a comma and quotes around it, as Excel saves it even between tabs. Such a value is
-// also a string of JSON, so another of the first values must be text without quotes.
-func QuotedCommas(start, separator []byte) Warning {
-	if !isOfSpreadsheet(separator) {
-		return Warning{}
-	}
-	found := quotesWarning
-	hasText := false
-	end := 0
-	for line := range bytes.Lines(start[:min(len(start), 16*StartBytes)]) {
-		end += len(line)
-		if !bytes.HasSuffix(line, []byte("\n")) && end < len(start) {
-			break
-		}
-		_, value, _ := bytes.Cut(bytes.TrimRight(line, "\r\n"), separator)
-		switch {
-		case len(value) == 0 || isOneOf(value[0], `{[\`): // \N is null in TSV
-		case value[0] != '"':
-			hasText = hasText || !json.Valid(value)
-		case found.End == 0 && bytes.HasSuffix(value, quote) && bytes.Contains(value, []byte(",")):
-			found.End = end
-		}
-	}
-	if !hasText || found.End == 0 {
-		return Warning{}
-	}
-	return found
-}
