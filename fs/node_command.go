@@ -1,7 +1,6 @@
 package fs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,15 +79,14 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	text := h.text + string(data)
-	ended := strings.HasSuffix(text, "\n")
+	ended := strings.HasSuffix(text, "\n") || strings.HasSuffix(text, "\n\x00") // in UTF-16, a newline has two bytes
 	if h.cut {
 		h.cut = !ended
 		return 0, h.errno(errCutLine)
 	}
 	if len(text) > h.n.maxLine {
 		h.text, h.cut = "", !ended // closing the file must not run its beginning
-		err := cmp.Or(usertext.CheckEncoding([]byte(text)), fmt.Errorf("the text is over %d bytes; write one short line", h.n.maxLine))
-		return 0, h.errno(fmt.Errorf("%w: %w", err, syscall.EINVAL))
+		return 0, h.errno(fmt.Errorf("the text is over %d bytes; write one short line: %w", h.n.maxLine, syscall.EINVAL))
 	}
 	if !ended && h.n.check != nil { // the close would run the line, but a shell ignores its error
 		if err := h.n.check(ctx, strings.TrimSpace(text)); errors.Is(err, errNeedsAllowDelete) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math"
 	"os"
@@ -16,6 +15,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/s3"
@@ -80,7 +80,7 @@ func readCodec(path string, recipients []string) (format.Codec, error) {
 	case looksLikeKey(path):
 		return format.Codec{}, usage("--key-file and %s take the name of a file, not the key itself", keyFileVariable)
 	}
-	content, err := readKeyFile(path)
+	content, err := usertext.ReadFile(path, usertext.MaxSettings)
 	if err != nil {
 		return format.Codec{}, fmt.Errorf("read the key file: %w", err)
 	}
@@ -94,16 +94,6 @@ func readCodec(path string, recipients []string) (format.Codec, error) {
 // looksLikeKey reports whether a text is a secret that messages must not show.
 func looksLikeKey(text string) bool {
 	return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-")
-}
-
-func readKeyFile(path string) ([]byte, error) {
-	const longest = 1 << 20
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	content, err := io.ReadAll(io.LimitReader(f, longest))
-	return content, errors.Join(err, f.Close())
 }
 
 // bucketOptions returns the options for bucketFlags, and for the cache flags of a mount.

@@ -63,13 +63,14 @@ func readPlanRows(name string, groups []string) ([]csvtext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
+	text, err := usertext.Decode(raw)
 	// A zero byte shows that a file is no text, unless a group has one in its name.
-	if !slices.ContainsFunc(groups, func(group string) bool { return strings.Contains(group, "\x00") }) {
-		_, err = usertext.Clean(raw)
+	if err == nil && !slices.ContainsFunc(groups, func(group string) bool { return strings.Contains(group, "\x00") }) {
+		_, err = usertext.Clean(text)
 	}
 	var rows []csvtext.Row
 	if err == nil {
-		rows, err = csvtext.Parse(string(raw))
+		rows, err = csvtext.Parse(string(text))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)

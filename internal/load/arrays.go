@@ -62,19 +62,15 @@ func (d *documents) checkEnd() *LineError {
 // An array that the schema takes is one value, because decoded.jsonl has such lines. If the schema takes neither the array
 // nor its first element, the result only chooses which of them is blamed.
 func (d *documents) listsRecords(size int, waits bool) bool {
-	isValue := size > 0 && d.accepts(d.text[:size])
+	if size > 0 && d.accepts(d.text[:size]) {
+		return false
+	}
 	first := firstElement(d.text)
 	if first == nil {
-		return !isValue && !waits && !d.accepts([]byte("[]"))
+		return !waits && !d.accepts([]byte("[]"))
 	}
 	isRecord := d.check(first) == nil && string(first) != "null" // any topic takes a tombstone
-	switch {
-	case isValue && isRecord:
-		d.f.e.warn(d.f.in, d.line, "an array is stored as one record", "the schema also takes its first element; for a record of each element, use jq -c '.[]'")
-		return false
-	case isValue:
-		return false
-	case waits: // a long list needn't be read whole if the schema takes no arrays
+	if waits {                                                   // a long list needn't be read whole if the schema takes no arrays
 		return isRecord && !d.accepts([]byte("[]")) && !d.accepts(slices.Concat([]byte("["), first, []byte("]")))
 	}
 	return isRecord || !d.accepts([]byte("[]"))

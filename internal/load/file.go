@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"klogfs/internal/base/usertext"
 	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
@@ -15,8 +14,6 @@ import (
 type file struct {
 	e  *encoder
 	in *Input
-	// begun is set after the first bytes.
-	begun bool
 	// lines is the number of lines before pending, which is the beginning of a long one.
 	lines   int64
 	pending []byte
@@ -27,9 +24,6 @@ type file struct {
 }
 
 func (f *file) add(ctx context.Context, b block) error {
-	if !f.begun && len(b.data) > 0 {
-		f.begin(b.data)
-	}
 	if f.documents != nil {
 		defer f.e.buffers.put(b.data)
 		return f.addDocuments(ctx, b.data, b.last)
@@ -50,21 +44,10 @@ func (f *file) add(ctx context.Context, b block) error {
 	}
 	c := chunk{in: f.in, text: text, lines: bytes.Count(text, newline), before: f.lines, buffer: text}
 	f.lines += int64(c.lines)
-	f.e.warnOfCRLF(c)
 	if f.takesDocuments() {
 		return f.tryLines(ctx, c, b.last)
 	}
 	return f.e.encode(ctx, c)
-}
-
-// begin looks at the first block.
-func (f *file) begin(start []byte) {
-	f.begun = true
-	f.e.warnOfStart(f.in, start)
-	text := bytes.TrimLeft(start, usertext.BOM+space)
-	if f.takesDocuments() && bytes.HasPrefix(text, []byte("[")) { // it may need a warning even if it is a value
-		f.documents = newDocuments(f, 1)
-	}
 }
 
 // takesDocuments reports whether the input is JSON and nothing else.

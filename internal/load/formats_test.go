@@ -1,9 +1,11 @@
 package load
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"klogfs/logstore/format"
 )
@@ -26,6 +28,15 @@ type inputCase struct {
 	input   string
 	records string
 	message string
+}
+
+// wide returns a text as PowerShell saves it.
+func wide(text string) string {
+	var raw []byte
+	for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
+		raw = binary.LittleEndian.AppendUint16(raw, unit)
+	}
+	return string(raw)
 }
 
 // Where blocks end must make no difference.
@@ -56,6 +67,11 @@ func TestGoodInput(t *testing.T) {
 		{"keys", keyed, "k::v::w\n::v\nk::\n\nv\n", "k=v::w|v|k=NULL|v", ""},
 		{"tsv from Windows", tsv, "\ufeffk\tv\r\n\r\n\f\ufeffl\t\\N", "k=v|l=NULL", ""},
 		{"jsonl from Windows", jsonl, "\ufeff{\"value\":\"a\"}\r\n\r\n\f\ufeff{\r\n \"value\": \"b\"\r\n}\r\n\ufeff{\"value\":\"c\"}", "a|b|c", ""},
+		{"tsv in UTF-16", tsv, wide("é\t😀\r\nl\t\ufffd" + long + "\r\n"), "é=😀|l=\ufffd" + long, ""},
+		{"jsonl in UTF-16", jsonl, wide("[\r\n {\r\n \"value\": \"é\"\r\n }\r\n]\r\n") + "\f{\"value\":\"b\"}", "é|b", ""},
+		{"decoded in UTF-16", anyJSON, wide("1\r\n\"é\"\r\n"), `1|"é"`, ""},
+		{"values in UTF-16", values, wide("a"), wide("a"), ""},
+		{"an array that the schema takes", anyJSON, "[1,2]\n[\n3]\n", "[1,2]|[3]", ""},
 		{"indented", jsonl, "{\"value\":\"a\"}\n{\n  \"key\": \"} \\\" {\",\n  \"value\": \"b c\\\\\"\n}\n{\"value\":\"d\"}\n", `a|} " {=b c\|d`, ""},
 		{"not indented", jsonl, "{\n\"headers\": [\n{\n\"key\": \"h\",\n\"value\": \"i\"\n}\n],\n\"value\": \"a\"\n}", "a", ""},
 		{"several in a line", jsonl, `{"value":"a"}{"value":"b"} {"value":"` + long + `"}`, "a|b|" + long, ""},
@@ -94,7 +110,8 @@ func TestBadInput(t *testing.T) {
 		{"cut array", arrays, "[1]\n[2,\n[3]\n[4]\n", "[1]", "a: line 2: the line ends…"},
 		{"after a key", format.Syntax{Format: format.Decoded, Encoder: anyJSON.Encoder, Separator: []byte(":")}, "k:1\nkey:x\n", "k=1", "a: line 2, byte 5: invalid JSON…"},
 		{"no schema", format.Syntax{Format: format.Decoded}, "[]\n", "", "a: line 1: no schema is known…"},
-		{"UTF-16", jsonl, a + "\f\xff\xfe{\x00\n\x00", "a", "b: the text is UTF-16…line 1 of a"},
+		{"bad line of UTF-16", tsv, wide("k\tv\r\n\r\nbad\r\n"), "k=v", "a: line 3, byte 4: missing tab…line 2 of a"},
+		{"cut UTF-16", tsv, wide("k\tv\r\nl\tw") + "x", "k=v", "read a: line 2: the text is UTF-16, but has half…line 1 of a"},
 		{"CSV", tsv, "k,v\n", "", "a: line 1, byte 4: missing tab…use -K , or…"},
 		{"comment", jsonl, "// orders\n" + a, "", "a: line 1, byte 1: …remove the comment…"},
 		{"Python's print", jsonl, "{'value': 'a'}\n", "", "a: line 1, byte 2: …only double quotes…"},
@@ -105,11 +122,7 @@ func TestBadInput(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	for _, c := range []inputCase{
-		{name: "none", input: "{\"offset\":1,\"id\":2}\na\rb\n"},
-		{name: "BOM", input: "\ufeffa\n\f\ufeffb\n", message: "a: line 1: a byte order mark …//'"},
-		{name: "CRLF", input: "a\nb\r\n\fc\r\n", message: "a: line 2: the CR of CRLF …//'"},
-		{name: "kcat", input: `{"topic":"t","offset":0,"ts":1,"key":null,"payload":"a"}`, message: "a: line 1: the input looks like records…want"},
-		{name: "rpk", input: "{\n  \"value\": \"a\",\n  \"offset\": 0\n}\n", message: "a: line 1: the input looks like records…want"},
+		{name: "none", input: "\ufeffa\r\nb\rc\n\xe9\n\x00\n"},
 		{name: "separator", syntax: keyed, input: "::a\nb\n\fc\n", message: `a: line 2: the separator "::" is missing…null`},
 		{name: "quotes", syntax: tsv, input: "k\tv\n\"k\"\t\"v\"\n", message: "a: line 2: quotes …to jsonl…"},
 		{name: "quotes with -K", syntax: commas, input: "c1,Ann\nc2,\"Lee, Ben\"\n", message: "a: line 2: quotes …to jsonl…"},
@@ -118,16 +131,12 @@ func TestWarnings(t *testing.T) {
 		{name: "cut key", syntax: keyed, input: "k::v\n{\"a\":\"::\"}::{}\n", message: `a: line 2: the first separator "::" is within JSON…jsonl`},
 		{name: "Windows-1252", syntax: tsv, input: "k\tv\nl\tcaf\xe9\n", message: "a: line 2: the text is not UTF-8…WINDOWS-1252 -t UTF-8"},
 		{name: "escaped bytes", syntax: tsv, input: "k\tcaf\\xe9\n"},
-		{name: "indented", input: "{\n  \"id\": 1\n}\n", message: "a: line 1: the input looks like indented JSON…array…"},
 		{name: "rpk through jq", syntax: jsonl, input: rpkLine(`\u0000` + "\ufffd"), message: "a: line 1: binary data has the character U+FFFD…base64"},
 		{name: "a copy", syntax: jsonl, input: `{"timestampType":"CreateTime","value":"\u0000` + "\ufffd" + `"}`},
-		{name: "header row", syntax: tsv, input: "key\tvalue", message: "a: line 1: a header row…+2"},
 		{name: "seconds", syntax: jsonl, input: "\n[\n{\"value\":\"a\",\n\"timestamp\":1800000000}]", message: "a: line 3: the timestamp looks like seconds…since 1970"},
-		{name: "array or list", syntax: anyJSON, input: "[1,2]\n[3]\n", message: "a: line 1: an array is stored as one record…'.[]'"},
-		{name: "only an array", syntax: arrays, input: "[null,2]\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := attempt{Options: Options{Syntax: c.syntax, WarnOfRecords: true}}
+			a := attempt{Options: Options{Syntax: c.syntax}}
 			checkMessage(t, a.load(t, strings.Split(c.input, "\f")...), "")
 			checkMessage(t, strings.Join(a.messages, "\n"), c.message)
 		})

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
+	"klogfs/logstore/format"
 )
 
 const (
@@ -58,17 +61,14 @@ func (r *reader) readInput(ctx context.Context, in *Input) error {
 
 func (r *reader) readBlocks(ctx context.Context, in *Input, from io.Reader) error {
 	pipe := pipeOf(from)
+	from = &filler{from: from, pipe: pipe, read: &r.opts.Progress.Bytes}
+	if r.opts.Syntax.Format != format.Values {
+		from = usertext.NewReader(from)
+	}
 	buf := r.buffers.get()
 	var begun, inLine bool
 	for {
-		var n int
-		var cause error
-		if begun {
-			n, cause = fill(from, pipe, r.buffers.room(buf))
-		} else {
-			n, cause = fillStart(from, pipe, buf, r.buffers.room(buf))
-		}
-		r.opts.Progress.Bytes.Add(int64(n))
+		n, cause := from.Read(r.buffers.room(buf))
 		buf = buf[:len(buf)+n]
 		end := bytes.LastIndexByte(buf[len(buf)-n:], '\n') + 1
 		if end > 0 {
@@ -124,13 +124,23 @@ func pipeOf(r io.Reader) int {
 	return int(f.Fd())
 }
 
-// fill reads once. From a pipe, it goes on until buf is full, or the linger is over and the pipe is empty.
-func fill(from io.Reader, pipe int, buf []byte) (n int, err error) {
-	n, err = from.Read(buf)
-	for end := time.Now().Add(linger); err == nil && n < len(buf) && pipe >= 0 && system.AwaitReadable(pipe, time.Until(end)); {
+// filler reads an input in large pieces, and counts its bytes.
+type filler struct {
+	from io.Reader
+	// pipe is the result of pipeOf.
+	pipe int
+	read *atomic.Int64
+}
+
+// Read reads once. From a pipe, it goes on until buf is full, or the linger is over and the pipe is empty.
+func (f *filler) Read(buf []byte) (int, error) {
+	n, err := f.from.Read(buf)
+	end := time.Now().Add(linger)
+	for err == nil && n < len(buf) && f.pipe >= 0 && system.AwaitReadable(f.pipe, time.Until(end)) {
 		var more int
-		more, err = from.Read(buf[n:])
+		more, err = f.from.Read(buf[n:])
 		n += more
 	}
+	f.read.Add(int64(n))
 	return n, err
 }

@@ -1,37 +1,64 @@
 package load
 
 import (
+	"bytes"
 	"fmt"
-	"io"
-	"time"
 
 	"klogfs/internal/base/diagnose"
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore/format"
 )
 
-// magicDelay is how long a first line from a pipe waits for more, if it may be the start of a container.
-const magicDelay = 3 * time.Second
-
-// checkStart refuses an input that is no text in UTF-8, unless the user insists.
+// checkStart refuses an input that has no lines. Unless the user has chosen a format, it also refuses one whose lines aren't values.
 func checkStart(in *Input, start []byte, opts *Options) error {
 	if problem := diagnose.Container(start); problem != nil && !opts.Force {
 		return fmt.Errorf("%s: %s", in.name, problem.ForCommand())
 	}
-	switch err := usertext.CheckEncoding(start); {
-	case err == nil:
-	case opts.Syntax.Format != format.Values:
-		return fmt.Errorf("%s: %w", in.name, err)
-	case !opts.Force:
-		return fmt.Errorf("%s: %w; to store its lines as they are, add --force", in.name, err)
+	if !opts.FormatIsDefault {
+		return nil
+	}
+	const asValues = "to store its lines as they are, add --format values"
+	if err := usertext.CheckEncoding(start); err != nil && !opts.Force {
+		return fmt.Errorf("%s: %w; %s", in.name, err, asValues)
+	}
+	text := bytes.TrimLeft(start, usertext.BOM+space)
+	if beginsWithRecord(text) {
+		return fmt.Errorf("%s: the input has whole records in JSON: add --format jsonl; %s", in.name, asValues)
+	}
+	if diagnose.IsIndented(text, opts.Syntax.Separator) {
+		const compact = "pipe it through jq -c ., or jq -c '.[]' for the elements of an array (before 1.7, jq rounds long numbers)"
+		return fmt.Errorf("%s: the input is indented JSON, but each line would be a record: %s; %s", in.name, compact, asValues)
 	}
 	return nil
 }
 
+// recordStart matches the fields that klogfs and kcat -J print before the key and the value, which may be longer than a block.
+var recordStart = lazy.Regexp(`^\{[^{}\n]*"offset":\d+,[^{}\n]*"(timestampType|tstype)":`)
+
+// beginsWithRecord reports whether a text begins with a record as klogfs cat --json, kcat -J or rpk print it.
+func beginsWithRecord(text []byte) bool {
+	if !bytes.HasPrefix(text, []byte("{")) {
+		return false
+	}
+	size, _ := new(scanner).scan(text, true) // with a fault, the size is 0
+	if size == 0 {
+		return recordStart().Match(text)
+	}
+	line := appendCompact(nil, text[:size])
+	has := func(field string) bool { return bytes.Contains(line, []byte(`"`+field+`":`)) }
+	// An application's own values may have a "value" and an "offset", too.
+	if !has("timestampType") && (!has("offset") || !has("partition")) {
+		return false
+	}
+	syntax := format.Syntax{Format: format.JSONL, AllowLostBytes: true}
+	return new(format.Parser).ParseAs(&syntax, line, new(format.ProducerRecord)) == nil
+}
+
 // checkFiles checks the starts of files before anything is stored.
 func checkFiles(inputs []*Input, opts *Options) error {
-	buf := make([]byte, diagnose.StartBytes)
+	buf := make([]byte, leastBlockBytes)
 	for _, in := range inputs {
 		if err := checkStart(in, in.peek(buf), opts); err != nil {
 			return err
@@ -55,18 +82,4 @@ func (in *Input) peek(buf []byte) []byte {
 	defer f.Close() //nolint:errcheck // it was only read
 	n, _ := f.ReadAt(buf, 0)
 	return buf[:n]
-}
-
-// fillStart is like fill, for the bytes after start. It goes on while it can't tell whether the input is a container.
-func fillStart(from io.Reader, pipe int, start, room []byte) (n int, err error) {
-	n, err = fill(from, pipe, room)
-	for err == nil && n < len(room) && diagnose.IsUndecided(start[:len(start)+n]) {
-		if pipe >= 0 && !system.AwaitReadable(pipe, magicDelay) {
-			break
-		}
-		var more int
-		more, err = fill(from, pipe, room[n:])
-		n += more
-	}
-	return n, err
 }

@@ -31,27 +31,39 @@ func TestLostBytes(t *testing.T) {
 	})
 }
 
-// A spreadsheet's quotes get a warning in any column, and also between tabs.
-func TestQuotedCells(t *testing.T) {
-	for _, c := range []struct {
-		syntax format.Syntax
-		input  string
-	}{
-		{format.Syntax{Separator: []byte(",")}, "a,Ann,\"Main St\nRome, Italy\",5\n"},
-		{format.Syntax{Format: format.TSV}, "a\t\"Lee, Ann\"\nb\tJones\n"},
+// Unless the user has chosen the format, whole records, indented JSON and UTF-16 are refused.
+func TestDefaultFormat(t *testing.T) {
+	const records = "a: the input has whole records in JSON: add --format jsonl; …--format values; no records were stored"
+	const own = `{"topic":"t","partition":0,"offset":0,"timestamp":1,"timestampType":"CreateTime","key":null,"value":"`
+	for _, c := range []inputCase{
+		{name: "cat --json", input: own + `a"}`, message: records},
+		{name: "longer than a block", input: own + strings.Repeat("a", 100_000) + `"}`, message: records},
+		{name: "saved on Windows", input: "\ufeff\r\n" + own + "a\"}\r\n", message: records},
+		{name: "kcat", input: `{"topic":"t","partition":0,"offset":0,"ts":1,"key":null,"payload":"a"}`, message: records},
+		{name: "rpk", input: "{\n  \"value\": \"a\",\n  \"partition\": 0,\n  \"offset\": 0\n}\n", message: records},
+		{name: "rpk with lost bytes", input: rpkLine(`\ufffd`), message: records},
+		{name: "indented", input: "{\n  \"id\": 1\n}\n", message: "a: the input is indented JSON…jq -c…--format values; no records were stored"},
+		{name: "UTF-16", input: wide("a\n"), message: "a: the text is UTF-16…--format values; no records were stored"},
+		{name: "a measurement", input: `{"offset":1,"value":"2"}`},
+		{name: "a dead letter", input: `{"topic":"t","partition":0,"offset":0,"value":"a","error":"b"}`},
 	} {
-		a := attempt{Options: Options{Syntax: c.syntax}}
-		checkMessage(t, a.load(t, c.input), "")
-		checkMessage(t, strings.Join(a.messages, "|"), "a: line 1: quotes are taken…")
+		t.Run(c.name, func(t *testing.T) {
+			a := attempt{Options: Options{FormatIsDefault: true}}
+			checkMessage(t, a.load(t, c.input), c.message)
+			a = attempt{}
+			checkMessage(t, a.load(t, c.input), "")
+			if got, want := a.to.String(), strings.ReplaceAll(strings.TrimSuffix(c.input, "\n"), "\n", "|"); got != want {
+				t.Errorf("as values: stored %.200q", got)
+			}
+		})
 	}
 }
 
-// A container is refused even if its first line comes alone, and text that begins like one is stored.
+// A container is refused even if it comes in pieces, and text that begins like one is stored.
 func TestContainerInPieces(t *testing.T) {
 	for input, want := range map[string]string{
-		"ORC\n\x0b\n\x03\x00\x00\x00": "a: the input is an ORC file…--force; no records were stored",
-		"PK\x03\x04\n\x00":            "a: the input is a zip archive…",
-		"ORC\nPAR1\nPK\n":             "",
+		"PK\x03\x04\n\x00": "a: the input is a workbook…zip archive…--force; no records were stored",
+		"PAR1\nPK\n":       "",
 	} {
 		var a attempt
 		message, _, _ := a.run(t.Context(), iotest.OneByteReader(strings.NewReader(input)))

@@ -8,65 +8,29 @@ import (
 
 	"klogfs/internal/base/diagnose"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/format"
 )
 
-// checkContainer refuses an input that has no lines. It looks at each write up to the first newline, because there may be none.
-func (w *LineWriter) checkContainer(b []byte) error {
-	if w.startChecked || w.place != goodLine || len(w.pending) >= diagnose.StartBytes {
+// checkStart refuses an input that has no lines. It also refuses UTF-16, unless the lines are stored byte for byte. It looks at
+// each write up to the first newline, because there may be none.
+func (w *LineWriter) checkStart(b []byte) error {
+	if w.lines > 0 || w.place != goodLine || len(w.pending) >= diagnose.StartBytes {
 		return nil
 	}
-	if problem := diagnose.Container(w.startWith(b, diagnose.StartBytes)); problem != nil {
+	start := b[:min(len(b), diagnose.StartBytes)]
+	if len(w.pending) > 0 {
+		start = append(w.pending, start...) // pending keeps its length
+	}
+	if problem := diagnose.Container(start); problem != nil {
 		return w.refuseStart(problem)
 	}
-	return nil
-}
-
-// checkStart looks at the first lines. It refuses UTF-16, unless the lines are stored byte for byte.
-func (w *LineWriter) checkStart(lines []byte) error {
-	if w.startChecked {
+	if w.syntax.Format == format.Values {
 		return nil
 	}
-	w.startChecked = true
-	const sample = 64 << 10
-	start := w.startWith(lines, sample)
-	switch cause := usertext.CheckEncoding(start); {
-	case cause != nil && w.syntax.Format != format.Values:
+	if cause := usertext.CheckEncoding(start); cause != nil {
 		return w.refuseStart(cause)
-	case w.host == nil:
-	case cause != nil:
-		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
-	default:
-		w.warnOfStart(start)
 	}
 	return nil
-}
-
-func (w *LineWriter) warnOfStart(start []byte) {
-	var all []diagnose.Warning
-	switch w.syntax.Format {
-	case format.Values:
-		all = diagnose.Values(start, nil)
-	case format.TSV:
-		all = diagnose.TSV(start)
-	default: // JSON is refused unless it is right
-	}
-	for _, found := range all {
-		w.host.Warn(w.lines+countLines(start[:found.End-1])+1, found.Message, found.Advice.Mount)
-	}
-	if host, ok := w.host.(hosts.Comparing); ok {
-		host.CompareWithTopic(&w.syntax, start)
-	}
-}
-
-// startWith returns pending, followed by up to size bytes of a write.
-func (w *LineWriter) startWith(b []byte, size int) []byte {
-	b = b[:min(len(b), size)]
-	if len(w.pending) == 0 {
-		return b
-	}
-	return append(w.pending, b...) // pending keeps its length
 }
 
 // refuseStart returns the error for an input that is no text.

@@ -39,8 +39,6 @@ type LineWriter struct {
 	// partial has the batches of the failed write, if some of them may be stored.
 	partial *Encoded
 
-	// startChecked is set after the first line.
-	startChecked bool
 	// notText is set if the input has begun like a file that is no text in UTF-8. Only lines of text are then taken.
 	notText error
 	// flushed is the number of lines up to the last one that Flush has ended.
@@ -67,7 +65,7 @@ func (w *LineWriter) SetRouter(r format.Router) { w.syntax.Router = r }
 // Write appends all lines that end in b. If a line is invalid, none of them is stored, and Write
 // returns ErrInvalidLine, or ErrTooLarge if the record is over max.message.bytes. Except in the
 // format Values, blank lines, byte order marks and the CR of CRLF are ignored. An input that is compressed, an
-// archive or another file without lines gets ErrInvalidLine in all formats.
+// archive, a workbook or Parquet gets ErrInvalidLine in all formats.
 //
 // If the disk fails, some lines may have been stored. Then Write returns their size and the error. If the
 // lines belong to several partitions, it returns 0, although some partitions may have stored theirs.
@@ -128,7 +126,7 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	if err := w.checkText(b, from); err != nil {
 		return 0, err
 	}
-	if err := w.checkContainer(b); err != nil {
+	if err := w.checkStart(b); err != nil {
 		return 0, w.badLine(nil, err)
 	}
 	end := bytes.LastIndexByte(b, '\n') + 1

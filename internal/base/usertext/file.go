@@ -19,9 +19,6 @@ const (
 // BOM is the byte order mark in UTF-8.
 const BOM = "\ufeff"
 
-// ErrEncoding is returned for text in UTF-16 or UTF-32.
-var ErrEncoding = errors.New("not UTF-8")
-
 // ReadFile returns the text of a file as Clean does. The file may have up to limit bytes.
 func ReadFile(name string, limit int64) ([]byte, error) {
 	raw, err := ReadBytes(name, limit)
@@ -67,15 +64,16 @@ func tooLarge(limit int64) error {
 	return fmt.Errorf("over the limit of %d MiB for such a file; check that it is the right one", limit>>20)
 }
 
-// Clean returns a whole text with LF as its only line end, and without byte order marks. Lines keep their numbers.
+// Clean returns a whole text as Decode does, with LF as its only line end, and without byte order marks. Lines keep their numbers.
 func Clean(raw []byte) ([]byte, error) {
-	if err := CheckEncoding(raw); err != nil {
+	text, err := Decode(raw)
+	if err != nil {
 		return nil, err
 	}
-	if at := bytes.IndexByte(raw, 0); at >= 0 {
-		return nil, fmt.Errorf("line %d has a zero byte, so this is not text in UTF-8; check that it is the right file", lineAt(raw, at))
+	if at := bytes.IndexByte(text, 0); at >= 0 {
+		return nil, fmt.Errorf("line %d has a zero byte, so this is not text in UTF-8; check that it is the right file", lineAt(text, at))
 	}
-	text := bytes.TrimPrefix(raw, []byte(BOM))
+	text = bytes.TrimPrefix(text, []byte(BOM))
 	// Files that were joined have a mark in the middle.
 	for _, end := range []string{"\r\n", "\r", "\n" + BOM} {
 		text = bytes.ReplaceAll(text, []byte(end), []byte("\n"))
@@ -92,42 +90,6 @@ func TrimLine(line []byte) []byte {
 		line = line[:last]
 	}
 	return line
-}
-
-// CheckEncoding returns ErrEncoding if a text is plainly UTF-16 or UTF-32: it begins with such a byte order mark, or its
-// first line has only Latin characters in that encoding. start must contain the first line.
-func CheckEncoding(start []byte) error {
-	for _, e := range []struct {
-		name, mark string
-		low        int // the position of a Latin character's byte among the zeros
-	}{{"UTF-32LE", "\xff\xfe\x00\x00", 0}, {"UTF-32BE", "\x00\x00\xfe\xff", 3}, {"UTF-16LE", "\xff\xfe", 0}, {"UTF-16BE", "\xfe\xff", 1}} {
-		name := e.name
-		switch {
-		case bytes.HasPrefix(start, []byte(e.mark)):
-			name = name[:len("UTF-16")] // with this name, iconv removes the mark
-		case !isWideLine(start, len(e.mark), e.low):
-			continue
-		}
-		return fmt.Errorf("the text is %s, %w; save it as UTF-8, or convert it with iconv -f %[1]s -t UTF-8", name, ErrEncoding)
-	}
-	return nil
-}
-
-// isWideLine reports whether the first line that isn't empty has characters of a width, of which only one byte isn't zero.
-func isWideLine(text []byte, width, low int) bool {
-	const fewest = 3 // fewer may be binary data
-	n := 0
-	for ; len(text) >= width; text = text[width:] {
-		c := text[low]
-		if bytes.Count(text[:width], []byte{0}) != width-1 || c < ' ' && c != '\t' && c != '\r' && c != '\n' {
-			return false
-		}
-		if c == '\n' && n >= fewest {
-			break
-		}
-		n++
-	}
-	return n >= fewest
 }
 
 // lineAt returns the number of the line with a position.

@@ -1,7 +1,6 @@
 package usertext
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,28 +10,14 @@ import (
 )
 
 func TestClean(t *testing.T) {
-	for _, raw := range []string{"a=1\nb=2\n", "\ufeffa=1\r\nb=2\r\n", "a=1\rb=2\r", "\ufeffa=1\n\ufeffb=2\n"} {
+	const wide = "\xff\xfea\x00=\x001\x00\r\x00\n\x00\xff\xfeb\x00=\x002\x00\n\x00"
+	for _, raw := range []string{"a=1\nb=2\n", "\ufeffa=1\r\nb=2\r\n", "a=1\rb=2\r", "\ufeffa=1\n\ufeffb=2\n", wide} {
 		if got, err := Clean([]byte(raw)); string(got) != "a=1\nb=2\n" || err != nil {
 			t.Errorf("%q: got %q, %v", raw, got, err)
 		}
 	}
 	if _, err := Clean([]byte("a=1\nb\x00\x01")); err == nil || !strings.Contains(err.Error(), "line 2 has a zero byte") {
 		t.Errorf("binary data: %v", err)
-	}
-}
-
-func TestCheckEncoding(t *testing.T) {
-	for text, want := range map[string]string{
-		"\xff\xfea\x00": "UTF-16", "\xfe\xff\x00a": "UTF-16", "\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32",
-		"a\x00\t\x00b\x00\n": "UTF-16LE", "\x00a\x00b\x00\r\x00\n": "UTF-16BE", "a\x00\x00\x00=\x00\x00\x00b\x00\x00\x00\n": "UTF-32LE",
-		"\r\x00\n\x00a\x00\n\x00": "UTF-16LE",
-		// Binary records, and records.tsv of keys and values in UTF-16.
-		"": "", "a\n": "", "a\x00\t\x00\nk\tv\n": "", "\x00\t\x00\n": "", "\x00\x00\x00\x00\x01\x02\n": "", "\x00\x01\x00\x02\n": "", "a\x00b\x00\tv\x00w\x00\n": "", "\x00a\x00b\t\x00v\n": "",
-	} {
-		err := CheckEncoding([]byte(text))
-		if want == "" && err != nil || want != "" && (!errors.Is(err, ErrEncoding) || !strings.Contains(err.Error(), "iconv -f "+want+" ")) {
-			t.Errorf("%q: got %v, want %q", text, err, want)
-		}
 	}
 }
 

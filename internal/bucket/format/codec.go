@@ -57,7 +57,7 @@ func NewCodec(keyFile []byte, more []string) (Codec, error) {
 
 // withoutSpaces removes what editors add to a file.
 func withoutSpaces(file []byte) (clean []byte) {
-	for line := range bytes.Lines(bytes.TrimPrefix(file, []byte("\ufeff"))) {
+	for line := range bytes.Lines(file) {
 		clean = append(clean, bytes.TrimSpace(line)...)
 		clean = append(clean, '\n')
 	}

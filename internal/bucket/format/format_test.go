@@ -153,7 +153,7 @@ func TestKeysAreToldFromDamage(t *testing.T) {
 	}{
 		"own key":        {writer, 7, sealed, nil},
 		"second key":     {codecOf(t, spare.String()), 7, sealed, nil},
-		"saved file":     {codecOf(t, "\ufeff# a comment\r\n\r\n "+own.String()+" \r\n"), 7, sealed, nil},
+		"saved file":     {codecOf(t, "# a comment\r\n\r\n "+own.String()+" \r\n"), 7, sealed, nil},
 		"no encryption":  {Codec{}, 7, open, nil},
 		"wrong key":      {codecOf(t, newKey(t).String()), 7, sealed, ErrWrongKey},
 		"no key":         {Codec{}, 7, sealed, ErrNoKey},

@@ -63,7 +63,7 @@ func readCertificateDir(dir string) (*keystore.Store, error) {
 	entries, err := os.ReadDir(dir)
 	all := &keystore.Store{}
 	for _, entry := range entries {
-		data, err := usertext.ReadBytes(filepath.Join(dir, entry.Name()), usertext.MaxSettings)
+		data, err := usertext.ReadFile(filepath.Join(dir, entry.Name()), usertext.MaxSettings)
 		if err != nil || len(keystore.Blocks(data)) == 0 {
 			continue
 		}
@@ -80,6 +80,9 @@ func (p Properties) setRevocations(t *TLS) error {
 		return nil
 	}
 	data, err := p.content(key)
+	if err == nil {
+		data, err = usertext.Decode(data)
+	}
 	for _, block := range keystore.Blocks(data) {
 		if err == nil && block.Type == "X509 CRL" {
 			var list *x509.RevocationList

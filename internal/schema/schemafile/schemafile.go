@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"unicode/utf8"
 
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
@@ -76,5 +77,10 @@ func readAvro(path string) (schema.Source, error) {
 		}
 		return " " + strings.Repeat("\n", strings.Count(found, "\n"))
 	})
+	for i, line := range strings.Split(source.Text, "\n") {
+		if !utf8.ValidString(line) { // a default value would be stored with the bad byte
+			return source, fmt.Errorf("%s: line %d is not UTF-8; save the file as UTF-8", path, i+1)
+		}
+	}
 	return source, err
 }

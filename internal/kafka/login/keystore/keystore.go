@@ -48,10 +48,11 @@ func Read(data []byte, password string) (*Store, error) {
 	case s.readDER(data):
 		return s, nil
 	}
-	if err := usertext.CheckEncoding(data); err != nil {
+	text, err := usertext.Decode(data)
+	if err != nil {
 		return nil, err
 	}
-	return s, s.readPEM(data)
+	return s, s.readPEM(text)
 }
 
 func (s *Store) addCertificate(der []byte, trusted bool) {
