@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 )
 
+// CSVRecipe is the advice for a CSV file.
+const CSVRecipe = `convert the CSV to jsonl, as "Import and export CSV" in docs/cookbook.md shows`
+
 // CutsKey reports whether the first separator of a line, which follows keySize bytes, is within JSON. The line begins with an object,
 // an array or a string.
 func CutsKey(line []byte, keySize int, separator []byte) bool {
