@@ -73,6 +73,7 @@ func TestGoodInput(t *testing.T) {
 		{"values in UTF-16", values, wide("a"), wide("a"), ""},
 		{"an array that the schema takes", anyJSON, "[1,2]\n[\n3]\n", "[1,2]|[3]", ""},
 		{"indented", jsonl, "{\"value\":\"a\"}\n{\n  \"key\": \"} \\\" {\",\n  \"value\": \"b c\\\\\"\n}\n{\"value\":\"d\"}\n", `a|} " {=b c\|d`, ""},
+		{"indented value", jsonl, "{\n \"key\": 7,\n \"value\": {\n  \"a b\": [\n   1.50\n  ]\n }\n}\n", `7={"a b":[1.50]}`, ""},
 		{"not indented", jsonl, "{\n\"headers\": [\n{\n\"key\": \"h\",\n\"value\": \"i\"\n}\n],\n\"value\": \"a\"\n}", "a", ""},
 		{"several in a line", jsonl, `{"value":"a"}{"value":"b"} {"value":"` + long + `"}`, "a|b|" + long, ""},
 		{"arrays", jsonl, "[]\n[{\"value\":\"a\"},{\"value\":\"b\"}][\n {\n \"value\": \"c\"\n }\n]\n", "a|b|c", ""},
@@ -102,7 +103,7 @@ func TestBadInput(t *testing.T) {
 		{"nothing of a bad line", jsonl, a + "{\"value\":\"b\"} {\"v\":1}\n", "a", "a: line 2, byte 16: unknown field…line 1 of a"},
 		{"indented", jsonl, a + "{\n  \"value\": \"b\",\n  \"kye\": 1\n}\n", "a", "a: line 4, byte 3: unknown field \"kye\"…line 1 of a"},
 		{"missing comma", jsonl, "{\n  \"value\": \"b\"\n  \"key\": 1\n}\n", "", "a: line 3, byte 3: expected a comma…"},
-		{"element", jsonl, `[{"value":"a"},{"value":1},{"value":"c"}]`, "a", "a: line 1, byte 25: …up to record 1 of a, which ends in line 1"},
+		{"element", jsonl, `[{"value":"a"},{"vaule":1},{"value":"c"}]`, "a", "a: line 1, byte 17: …up to record 1 of a, which ends in line 1"},
 		{"extra comma", jsonl, "[\n" + a + ",]", "a", "a: line 3, byte 2: expected a record…record 1 of a, which ends in line 2"},
 		{"open array", jsonl, "\n[\n" + a, "a", "a: line 2: the input ends within the array…"},
 		{"schema of an element", objects, "[{\"a\":\"x\"}]", "", "a: line 1: unexpected string…"},
@@ -112,33 +113,14 @@ func TestBadInput(t *testing.T) {
 		{"no schema", format.Syntax{Format: format.Decoded}, "[]\n", "", "a: line 1: no schema is known…"},
 		{"bad line of UTF-16", tsv, wide("k\tv\r\n\r\nbad\r\n"), "k=v", "a: line 3, byte 4: missing tab…line 2 of a"},
 		{"cut UTF-16", tsv, wide("k\tv\r\nl\tw") + "x", "k=v", "read a: line 2: the text is UTF-16, but has half…line 1 of a"},
+		{"separator", keyed, "k::a\nb\n", "k=a", `a: line 2, byte 2: the separator "::" is missing…--force; 1 record…`},
+		{"cut key", keyed, "k::v\n{\"a\":\"::\"}::{}\n", "k=v", `a: line 2, byte 7: the first separator "::" is within JSON…jsonl…`},
+		{"quotes", commas, "c1,Ann\nc2,\"5\"\" nail\"\n", "c1=Ann", "a: line 2, byte 4: the field has the doubled quotes…to jsonl…"},
+		{"Windows-1252", tsv, "k\tv\nl\tcaf\xe9\n", "k=v", "a: line 2, byte 6: the text is not UTF-8…WINDOWS-1252 -t UTF-8…"},
 		{"CSV", tsv, "k,v\n", "", "a: line 1, byte 4: missing tab…use -K , or…"},
 		{"comment", jsonl, "// orders\n" + a, "", "a: line 1, byte 1: …remove the comment…"},
 		{"Python's print", jsonl, "{'value': 'a'}\n", "", "a: line 1, byte 2: …only double quotes…"},
 		{"Markdown", objects, "```json\n{}\n```\n", "", "a: line 1, byte 1: …code fence…"},
 		{"gzip", values, "\x1f\x8b\x08\x00", "", "a: the input is compressed with gzip…"},
 	})
-}
-
-func TestWarnings(t *testing.T) {
-	for _, c := range []inputCase{
-		{name: "none", input: "\ufeffa\r\nb\rc\n\xe9\n\x00\n"},
-		{name: "separator", syntax: keyed, input: "::a\nb\n\fc\n", message: `a: line 2: the separator "::" is missing…null`},
-		{name: "quotes", syntax: tsv, input: "k\tv\n\"k\"\t\"v\"\n", message: "a: line 2: quotes …to jsonl…"},
-		{name: "quotes with -K", syntax: commas, input: "c1,Ann\nc2,\"Lee, Ben\"\n", message: "a: line 2: quotes …to jsonl…"},
-		{name: "JSON with -K", syntax: keyed, input: "{\"a\":1}::\"b\"\n\"c\"::{}\n"},
-		{name: "title", syntax: commas, input: "Customers,,\n,,\nc1,Ann,Rome\n", message: "a: line 2: an empty row…above them"},
-		{name: "cut key", syntax: keyed, input: "k::v\n{\"a\":\"::\"}::{}\n", message: `a: line 2: the first separator "::" is within JSON…jsonl`},
-		{name: "Windows-1252", syntax: tsv, input: "k\tv\nl\tcaf\xe9\n", message: "a: line 2: the text is not UTF-8…WINDOWS-1252 -t UTF-8"},
-		{name: "escaped bytes", syntax: tsv, input: "k\tcaf\\xe9\n"},
-		{name: "rpk through jq", syntax: jsonl, input: rpkLine(`\u0000` + "\ufffd"), message: "a: line 1: binary data has the character U+FFFD…base64"},
-		{name: "a copy", syntax: jsonl, input: `{"timestampType":"CreateTime","value":"\u0000` + "\ufffd" + `"}`},
-		{name: "seconds", syntax: jsonl, input: "\n[\n{\"value\":\"a\",\n\"timestamp\":1800000000}]", message: "a: line 3: the timestamp looks like seconds…since 1970"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			a := attempt{Options: Options{Syntax: c.syntax}}
-			checkMessage(t, a.load(t, strings.Split(c.input, "\f")...), "")
-			checkMessage(t, strings.Join(a.messages, "\n"), c.message)
-		})
-	}
 }

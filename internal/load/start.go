@@ -52,7 +52,7 @@ func beginsWithRecord(text []byte) bool {
 	if !has("timestampType") && (!has("offset") || !has("partition")) {
 		return false
 	}
-	syntax := format.Syntax{Format: format.JSONL, AllowLostBytes: true}
+	syntax := format.Syntax{Format: format.JSONL, Force: true}
 	return new(format.Parser).ParseAs(&syntax, line, new(format.ProducerRecord)) == nil
 }
 

@@ -27,7 +27,7 @@ func TestLostBytes(t *testing.T) {
 		{"JSON in the value", jsonl, rpkLine(`\\ufffd`), `\ufffd`, ""},
 		{"all is escaped", jsonl, rpkLine(`\ufffd\u00e9`), "\ufffdé", ""},
 		{"another program", jsonl, `{"value": "\ufffd"}`, "\ufffd", ""},
-		{"insisting", format.Syntax{Format: format.JSONL, AllowLostBytes: true}, rpkLine(`\ufffd`), "\ufffd", ""},
+		{"insisting", format.Syntax{Format: format.JSONL, Force: true}, rpkLine(`\ufffd`), "\ufffd", ""},
 	})
 }
 

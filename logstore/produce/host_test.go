@@ -229,20 +229,3 @@ func TestInputEndsWithinLine(t *testing.T) {
 		}
 	}
 }
-
-func TestSpreadsheetWarnings(t *testing.T) {
-	for input, want := range map[string]string{
-		"\ufeffKey\tValue\r\na\tb\r\n":       "",
-		"a\tb\n\"c\"\t\"d\"\n\"e\"\t\"f\"\n": "2: quotes are taken for a part of the key and the value",
-		"a\t\"{\"\"n\"\":1}\"\n":             "1: quotes are taken for a part of the key and the value",
-		"a\t\"a JSON string\"\nkey\tvalue\n": "",
-	} {
-		p, _ := newProducer(t, nil)
-		w, host := NewLineWriter(p, format.TSV), &testHost{}
-		w.SetHost(host)
-		write(t, w, input)
-		if got := strings.Join(host.warnings, "|"); got != want || p.EndOffset() != int64(strings.Count(input, "\n")) {
-			t.Errorf("%q: %d records, warnings %q", input, p.EndOffset(), got)
-		}
-	}
-}

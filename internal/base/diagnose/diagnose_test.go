@@ -70,14 +70,3 @@ func TestIsIndented(t *testing.T) {
 		}
 	}
 }
-
-func TestEncoding(t *testing.T) {
-	ascii := strings.Repeat("k\xffv\n", 3)
-	if w := Encoding([]byte(ascii), []byte("\xff")); w.End > 0 {
-		t.Errorf("the separator needn't be UTF-8: %v", w)
-	}
-	late := strings.Repeat("key\tMüller\n", 10_000) + "k\t\x80 5\n"
-	if w := Encoding([]byte(late+"k\tv\n"), nil); w.End != len(late) {
-		t.Errorf("got %v, want the line before %d", w, len(late))
-	}
-}
