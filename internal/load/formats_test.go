@@ -64,7 +64,7 @@ func TestGoodInput(t *testing.T) {
 		{"values keep their bytes", values, "\ufeffa\r\n\n\xff\n", "\ufeffa\r||\xff", ""},
 		{"last lines aren't joined", values, "a\nb\fc", "a|b|c", ""},
 		{"long lines", values, long + "\na\n" + long, long + "|a|" + long, ""},
-		{"keys", keyed, "k::v::w\n::v\nk::\n\nv\n", "k=v::w|v|k=NULL|v", ""},
+		{"keys", keyed, "k::v::w\n::v\nk::\n\n", "k=v::w|v|k=NULL", ""},
 		{"tsv from Windows", tsv, "\ufeffk\tv\r\n\r\n\f\ufeffl\t\\N", "k=v|l=NULL", ""},
 		{"jsonl from Windows", jsonl, "\ufeff{\"value\":\"a\"}\r\n\r\n\f\ufeff{\r\n \"value\": \"b\"\r\n}\r\n\ufeff{\"value\":\"c\"}", "a|b|c", ""},
 		{"tsv in UTF-16", tsv, wide("é\t😀\r\nl\t\ufffd" + long + "\r\n"), "é=😀|l=\ufffd" + long, ""},

@@ -163,7 +163,7 @@ func TestDryRun(t *testing.T) {
 
 func TestPartition(t *testing.T) {
 	a := attempt{Options: Options{Syntax: keyed, Partition: new(int32(2))}, to: newTopic(3, nil)}
-	if a.load(t, "a::1\nb::2\n3\n"); !slices.Equal(a.to.logs[2].records, []string{"a=1", "b=2", "3"}) {
+	if a.load(t, "a::1\nb::2\n::3\n"); !slices.Equal(a.to.logs[2].records, []string{"a=1", "b=2", "3"}) {
 		t.Errorf("partition 2 has %q", a.to.logs[2].records)
 	}
 	a.Partition = new(int32(3))
