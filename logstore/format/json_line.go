@@ -87,6 +87,7 @@ func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
 	default:
 		return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
 	}
+	p.origin.IsEncoded = !hasValue
 	if e != nil {
 		p.unescaped, err = e.EncodeMissing(p.unescaped, r, p.decoded, hasKey, hasValue)
 	}
@@ -119,7 +120,7 @@ func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 		p.decoded, err = p.parseAnyJSON()
 		return fieldDecoded, err
 	case "partition":
-		p.partition, err = p.parseAnyJSON()
+		p.origin.Partition, err = p.parseAnyJSON()
 		return 0, err
 	case "topic", "offset", "timestampType", "leaderEpoch", "tstype", "broker":
 		return 0, p.skipValue()

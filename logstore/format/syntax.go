@@ -19,7 +19,7 @@ type Syntax struct {
 	Headers []batch.RecordHeader
 	// Encoder is for the format Decoded, and for the field "decoded" of JSONL. Without one, that field is ignored.
 	Encoder Encoder
-	// Router, unless it is nil, has the last word on the partition of each line that isn't plain.
+	// Router, unless it is nil, chooses the partitions, and may refuse lines.
 	Router Router
 	// Force takes lines that are valid, but don't mean what their writer wants: a line without the separator or with one within its key,
 	// a spreadsheet's quotes, and a record of rpk that has lost bytes.
@@ -60,7 +60,7 @@ func (p *Parser) ParseAs(s *Syntax, line []byte, r *ProducerRecord) (err error) 
 	p.pos = 0
 	p.unescaped = p.unescaped[:0]
 	p.headers = p.headers[:0]
-	p.partition = nil
+	p.origin = Origin{IsEncoded: s.Format == Decoded}
 	switch s.Format {
 	case Values:
 		p.line = line
