@@ -24,8 +24,6 @@ type encoder struct {
 
 	badLines int64
 	lastBad  *LineError
-	// warned has the kinds of warnings that were given.
-	warned map[string]bool
 }
 
 // run returns at the end of the inputs, or when it has sent all that comes before an error.
@@ -110,9 +108,6 @@ func (e *encoder) sendPart(ctx context.Context, c chunk) (at int, bad *produce.L
 }
 
 func (e *encoder) send(ctx context.Context, c chunk) error {
-	for _, w := range c.encoded.Warnings() {
-		e.warnAt(c, w)
-	}
 	if ctx.Err() != nil {
 		c.encoded.Release()
 		return ErrInterrupted

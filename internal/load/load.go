@@ -87,7 +87,7 @@ func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockByt
 	chunks := make(chan chunk, queuedChunks(blockBytes, to.partitions))
 	go (&reader{pool, blocks, &opts}).run(ctx, inputs)
 
-	e := &encoder{opts: &opts, to: to, buffers: pool, chunks: chunks, warned: map[string]bool{}}
+	e := &encoder{opts: &opts, to: to, buffers: pool, chunks: chunks}
 	var inputErr error
 	go func() {
 		defer close(chunks)

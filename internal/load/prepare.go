@@ -13,7 +13,6 @@ import (
 // encoded is a chunk that is ready to be stored. Its methods are those of produce.Encoded.
 type encoded interface {
 	Records() int64
-	Warnings() []produce.Warning
 	Store(ctx context.Context) (stored, reached int, err error)
 	Release()
 }
@@ -58,9 +57,6 @@ type plainLines struct {
 
 // Records implements encoded.
 func (p plainLines) Records() int64 { return p.records }
-
-// Warnings implements encoded. Values have none.
-func (plainLines) Warnings() []produce.Warning { return nil }
 
 // Release implements encoded.
 func (plainLines) Release() {}

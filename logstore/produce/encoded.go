@@ -64,16 +64,6 @@ func (e *Encoded) Records() (n int64) {
 	return n
 }
 
-// Warnings returns the first warning of each kind.
-func (e *Encoded) Warnings() (all []Warning) {
-	for _, w := range e.lines.warnings {
-		if w.End > 0 {
-			all = append(all, w)
-		}
-	}
-	return all
-}
-
 // Store appends the batches to their partitions, and returns two positions in the lines. All lines before stored are
 // stored, and none after reached is. Those between are in doubt: a cluster hasn't confirmed them, or only some
 // partitions have taken theirs. Without an error, both are the end of the lines.

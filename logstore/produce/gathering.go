@@ -87,8 +87,6 @@ func (g *gathering) finish(p *Producer, f format.Format) {
 			return
 		}
 		defer e.lines.release()
-		if e.lines.warnings == (warnings{}) { // else only the writer of that line can warn
-			w.stored = e.lines.store(context.Background(), e.partitions) == nil
-		}
+		w.stored = e.lines.store(context.Background(), e.partitions) == nil
 	}()
 }

@@ -35,7 +35,6 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		return 0, err
 	}
 	stored, reached, err := e.Store(ctx)
-	w.warn(&e, b, from, reached)
 	if reached > stored {
 		w.partial = &Encoded{e.lines, e.partitions, len(b)}
 		return 0, e.explain(err)
@@ -111,7 +110,6 @@ func (w *LineWriter) check(b []byte, from int) error {
 	if err != nil {
 		return err
 	}
-	w.warn(&e, b, from, e.size)
 	e.lines.release()
 	return nil
 }
@@ -136,16 +134,6 @@ func (w *LineWriter) Encode(lines []byte) (*Encoded, error) {
 		return nil, err
 	}
 	return &e, nil
-}
-
-// warn passes on the warnings for the lines up to a position after from.
-func (w *LineWriter) warn(e *Encoded, b []byte, from, end int) {
-	for kind, note := range e.lines.warnings {
-		if note.End > 0 && note.End <= end && !w.warned[kind] && w.host != nil {
-			w.host.Warn(w.lines+countLines(b[:from+note.End]), note.Message, note.Detail)
-			w.warned[kind] = true
-		}
-	}
 }
 
 // checkUnfinished returns an error if the beginning of a line is too long already.

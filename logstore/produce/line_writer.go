@@ -43,8 +43,6 @@ type LineWriter struct {
 	notText error
 	// flushed is the number of lines up to the last one that Flush has ended.
 	flushed int64
-	// warned is set for each kind of warning that was given.
-	warned [warningKinds]bool
 }
 
 var newline = []byte("\n")

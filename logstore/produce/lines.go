@@ -36,8 +36,7 @@ type encodedLines struct {
 	hot    []int
 	parser format.Parser
 	// record is that of the last line. As a variable, it would be allocated for each line.
-	record   format.ProducerRecord
-	warnings warnings
+	record format.ProducerRecord
 }
 
 var linesPool = sync.Pool{New: func() any { return new(encodedLines) }}
@@ -73,7 +72,8 @@ func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encode
 
 func newEncodedLines(s *format.Syntax, to destination) *encodedLines {
 	e := linesPool.Get().(*encodedLines)
-	e.syntax, e.to, e.warnings = *s, to, warnings{}
+	e.syntax = *s
+	e.to = to
 	e.encoders = slices.Grow(e.encoders[:0], to.partitions)[:to.partitions]
 	return e
 }
@@ -133,9 +133,6 @@ func (e *encodedLines) addParallel(lines []byte, from int) error {
 		return err
 	}
 	for _, share := range shares[1:] {
-		for i, w := range share.warnings {
-			e.warnings[i] = cmp.Or(e.warnings[i], w)
-		}
 		for partition, enc := range share.encoders {
 			if enc != nil {
 				e.encoder(partition).appendFrom(enc)

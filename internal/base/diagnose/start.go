@@ -8,15 +8,6 @@ import (
 	"strings"
 )
 
-// A Warning is about a line that is stored, but probably not as the user means it. The zero value stands for no warning.
-type Warning struct {
-	// End is the position after the line.
-	End int
-	// Message is the same for all warnings of a kind.
-	Message string
-	Advice  Advice
-}
-
 const space = " \t\r\n"
 
 // IsIndented reports whether the first line of a text begins a JSON document, and the next lines continue it. The document may
