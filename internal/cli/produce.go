@@ -30,7 +30,8 @@ func produceCommand() *cli.Command {
   klogfs cat --json data orders | klogfs produce --json kafka://broker:9092 orders
 
 Stores each line as a record in a topic that exists. SOURCE is kafka://HOST:PORT, a mount point or log directories. Without
-FILE, or for -, the command reads standard input. At the first bad line, it stops and says how much is stored.`,
+FILE, or for -, the command reads standard input. At the first bad line, it stops and says how much is stored.
+Without --format, it refuses indented JSON and the lines of cat --json.`,
 		OnUsageError: usageError,
 		Action:       produceAction,
 		Flags:        slices.Concat(produceFlags(), produceSchemaFlags(), schemaFlags(), sourceFlags()),
@@ -92,7 +93,6 @@ func produceAction(c *cli.Context) error {
 		return name == topic || name == c.String("schemas-topic")
 	}
 	out := newProduceOutput(c, inputs, &opts)
-	warnOfHeaders(&opts)
 	schemas, err := newRegistry(c, registry.Options{Log: slog.New(warnings{report: func(err error) { opts.Warn(err.Error()) }})})
 	if err != nil {
 		return err

@@ -36,8 +36,7 @@ type encodedLines struct {
 	hot    []int
 	parser format.Parser
 	// record is that of the last line. As a variable, it would be allocated for each line.
-	record   format.ProducerRecord
-	warnings warnings
+	record format.ProducerRecord
 }
 
 var linesPool = sync.Pool{New: func() any { return new(encodedLines) }}
@@ -56,7 +55,6 @@ func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encode
 	if len(start) > 0 {
 		from = bytes.IndexByte(lines, '\n') + 1
 		line := append(start, lines[:from-1]...)
-		e.noteEncoding(line, from)
 		err = e.addLine(line, from)
 	}
 	if err == nil {
@@ -74,7 +72,8 @@ func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encode
 
 func newEncodedLines(s *format.Syntax, to destination) *encodedLines {
 	e := linesPool.Get().(*encodedLines)
-	e.syntax, e.to, e.warnings = *s, to, warnings{}
+	e.syntax = *s
+	e.to = to
 	e.encoders = slices.Grow(e.encoders[:0], to.partitions)[:to.partitions]
 	return e
 }
@@ -134,9 +133,6 @@ func (e *encodedLines) addParallel(lines []byte, from int) error {
 		return err
 	}
 	for _, share := range shares[1:] {
-		for i, w := range share.warnings {
-			e.warnings[i] = cmp.Or(e.warnings[i], w)
-		}
 		for partition, enc := range share.encoders {
 			if enc != nil {
 				e.encoder(partition).appendFrom(enc)
@@ -164,7 +160,6 @@ func (e *encodedLines) addLines(lines []byte, from, to, cores int) error {
 
 // addRecords adds the records of lines[from:to].
 func (e *encodedLines) addRecords(lines []byte, from, to int) error {
-	e.noteEncoding(lines[from:to], to)
 	for from < to {
 		next := from + bytes.IndexByte(lines[from:to], '\n') + 1
 		if err := e.addLine(lines[from:next-1], next); err != nil {
@@ -187,16 +182,6 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	*r = format.ProducerRecord{Timestamp: e.to.Now}
 	if err := e.parser.ParseAs(&e.syntax, line, r); err != nil {
 		return &inputError{end, err}
-	}
-	e.noteIgnored(end)
-	if isSuspect(r) || e.mayHaveQuotes(r) {
-		e.noteSuspect(line, r, end)
-	}
-	if len(r.Key) == 0 {
-		e.noteEmptyRow(line, end)
-	}
-	if r.Key == nil {
-		e.noteKeyless(line, end)
 	}
 	partition, err := e.route(r)
 	if err != nil {
