@@ -83,7 +83,8 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 		return s, usage("--avro-json is for --format decoded")
 	}
 	if !s.Format.Decodes() {
-		if err := refuseFlags(c, "is for --format decoded and jsonl", append(schemaFlagNames(), "value-schema", "value-message", "key-schema", "key-message")...); err != nil {
+		encoding := []string{"decode", "import-path", "value-schema", "value-message", "key-schema", "key-message"}
+		if err := refuseFlags(c, "is for --format decoded and jsonl", encoding...); err != nil {
 			return s, err
 		}
 	}

@@ -27,11 +27,21 @@ func checkStart(in *Input, start []byte, opts *Options) error {
 	if beginsWithRecord(text) {
 		return fmt.Errorf("%s: the input has whole records in JSON: add --format jsonl; %s", in.name, asValues)
 	}
+	if len(opts.Syntax.Separator) > 0 && isFromWindows(start) && !opts.Force {
+		const strip = `pipe it through sed '1s/^\xef\xbb\xbf//; s/\r$//'`
+		return fmt.Errorf("%s: the input has a byte order mark or CRLF, which would become part of a key or value: %s; %s", in.name, strip, asValues)
+	}
 	if diagnose.IsIndented(text, opts.Syntax.Separator) {
 		const compact = "pipe it through jq -c ., or jq -c '.[]' for the elements of an array (before 1.7, jq rounds long numbers)"
 		return fmt.Errorf("%s: the input is indented JSON, but each line would be a record: %s; %s", in.name, compact, asValues)
 	}
 	return nil
+}
+
+// isFromWindows reports whether a text begins with a byte order mark, or its first line ends with CRLF.
+func isFromWindows(start []byte) bool {
+	line, _, _ := bytes.Cut(start, newline)
+	return bytes.HasPrefix(line, []byte(usertext.BOM)) || bytes.HasSuffix(line, []byte("\r"))
 }
 
 // recordStart matches the fields that klogfs and kcat -J print before the key and the value, which may be longer than a block.

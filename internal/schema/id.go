@@ -149,6 +149,8 @@ func HasID(r *batch.Record) bool {
 type NewestValues struct {
 	// IDs has those that they seem to have, each once.
 	IDs []ID
+	// MostHaveIDs is set if at least half of them seem to have one.
+	MostHaveIDs bool
 	// AreLikeGlue is set if there are some, and all begin like the records of AWS Glue.
 	AreLikeGlue bool
 }

@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -30,7 +31,15 @@ func (w *LineWriter) checkStart(b []byte) error {
 	if cause := usertext.CheckEncoding(start); cause != nil {
 		return w.refuseStart(cause)
 	}
+	if hasOnlyCR(b) { // no line would end before the close, whose error shells ignore
+		return w.refuseStart(errors.New(`the lines end with CR; convert them with tr '\r' '\n'`))
+	}
 	return nil
+}
+
+// hasOnlyCR reports whether a text goes on after a CR, and has no LF.
+func hasOnlyCR(b []byte) bool {
+	return bytes.IndexByte(b, '\n') < 0 && bytes.IndexByte(bytes.TrimRight(b, "\r"), '\r') >= 0
 }
 
 // refuseStart returns the error for an input that is no text.

@@ -19,7 +19,7 @@ import (
 )
 
 // This file finds lines whose field "decoded" contradicts their key or value. They are refused, so a copy must never look like one, even
-// after jq has printed it, or if the destination has another registry.
+// after jq has printed it.
 
 const maxPooledText = 16 << 10
 
@@ -28,9 +28,9 @@ var texts = sync.Pool{New: func() any { return new([maxPooledText]byte) }}
 // Disagrees implements format.Encoder.
 func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, hasValue bool) string {
 	switch {
-	case e.keeps(valueSide, r.Value, hasValue) && e.disagrees(r, valueSide, r.Value, decoded):
+	case hasValue && e.disagrees(r, valueSide, r.Value, decoded):
 		return valueSide.name
-	case e.keeps(keySide, r.Key, hasKey) && e.disagrees(r, keySide, r.Key, decoded):
+	case hasKey && e.disagrees(r, keySide, r.Key, decoded):
 		return keySide.name
 	}
 	return ""
@@ -40,6 +40,8 @@ func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, ha
 func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []byte) bool {
 	about := s.aboutIn(decoded)
 	switch {
+	case !e.keeps(s, data, true): // the field "decoded" is encoded again, so an edit that has made plain JSON of the data would be lost
+		return hasWord(about, "id") && isPlainText(r, s, data) && json.Valid(data) && plainDisagrees(s, data, decoded)
 	case data == nil && about != nil: // klogfs prints no schema for null, so the user has made it null
 		return false
 	case hasWord(about, string(serde.ConnectJSON)):
@@ -71,8 +73,8 @@ func (e *Encoder) schemaDisagrees(r *format.ProducerRecord, s *side, data, decod
 		// A value has several spellings, such as a union with or without its tag, so compare what the JSON would become.
 		edited := format.ProducerRecord{Headers: slices.Clone(r.Headers)}
 		encoded, err := e.appendWithSchema(nil, &edited, s, all.Member(s.name), &c)
-		if err != nil { // the edit doesn't fit, or the ID means another schema here
-			return mayBeEditOf(all.Member(s.name), stored)
+		if err != nil { // the edit doesn't fit, or the ID means another schema here, with which consumers would misread the record
+			return true
 		}
 		again, _ := e.decode(nil, &edited, s, encoded)
 		differs := false
@@ -82,20 +84,6 @@ func (e *Encoder) schemaDisagrees(r *format.ProducerRecord, s *side, data, decod
 		})
 		return differs
 	})
-}
-
-// mayBeEditOf reports whether JSON has the shape of a stored value, apart from fields that were only added or only removed.
-func mayBeEditOf(v, stored *value.Value) bool {
-	if v.Kind != value.Object || stored.Kind != value.Object {
-		return v.Kind == value.Null || v.Kind != value.Object && stored.Kind != value.Object
-	}
-	shared := 0
-	for _, m := range v.Children {
-		if stored.Member(string(m.Name)) != nil {
-			shared++
-		}
-	}
-	return shared == min(len(v.Children), len(stored.Children))
 }
 
 // isPlainText reports whether data is null, or text without a schema ID.

@@ -24,7 +24,7 @@ func TestContradictingEdits(t *testing.T) {
 	}{
 		{
 			"value", of(encoded(1, "x"), `{"id":1}`),
-			[]string{`{"a":"x"}`, `{ "a": "\u0078" }`}, []string{`{"a":"y"}`, `{"a":1}`, `{"a":"x","b":1}`, `{}`, `null`},
+			[]string{`{"a":"x"}`, `{ "a": "\u0078" }`}, []string{`{"a":"y"}`, `{"a":1}`, `{"a":"x","b":1}`, `{"b":"x"}`, `{}`, `null`},
 		},
 		{
 			"value", of([]byte("\x00\x00\x00\x00\x02\xaa\x84\xcc\xde\x8f\xbd\x88\xa2\x22"), `{"id":2}`),
@@ -68,19 +68,33 @@ func TestEditsBesideDecoded(t *testing.T) {
 	must(t, compare(s.records("t"), `{"key":"k","value":null,"headers":[]}`+"\n"))
 }
 
-// A copy keeps its bytes if the destination lacks the schema, or has another one with that ID.
+// A copy keeps its bytes if the destination can't decode them. It is refused if the destination would read something else.
 func TestCopyWithOtherSchemas(t *testing.T) {
 	from := newSite(t)
 	from.version("t-value", 1, 1, withField("a"), "")
 	from.add("t", value(1, "x"))
-	for _, schema := range []string{"", withField("b"), `"string"`, `"long"`} {
+	for schema, isMisread := range map[string]bool{"": false, `"long"`: false, withField("b"): true, `"string"`: true} {
 		to := newSite(t)
 		if schema != "" {
 			to.version("other-value", 1, 1, schema, "")
 		}
-		must(t, to.write("t", format.JSONL, from.records("t")))
+		err := to.write("t", format.JSONL, from.records("t"))
+		if isMisread {
+			checkError(t, err, "--value-schema")
+			continue
+		}
+		must(t, err)
 		checkCount(t, to.records("t"), `"value":"\u0000\u0000\u0000\u0000\u0001\u0002x"`, 1)
 	}
+}
+
+// With a chosen schema, the field "decoded" is encoded. An edit of the value would be lost.
+func TestEditedValueWithChosenSchema(t *testing.T) {
+	s := newSite(t)
+	s.version("t-value", 1, 1, withField("a"), "")
+	w := s.writer("t", format.JSONL, registry.ParseChoice("t-value", ""))
+	_, err := w.Write([]byte(`{"value":{"a":"new"},"decoded":{"key":null,"value":{"a":"old"},"valueSchema":{"id":9}}}` + "\n"))
+	checkError(t, err, "decoded.value differs")
 }
 
 // A chosen schema encodes a value that is an object as it does the same text in a string.

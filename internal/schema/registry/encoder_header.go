@@ -28,9 +28,12 @@ func (e *Encoder) checkHeaderless() error {
 	return nil
 }
 
-// judgeHeaderless refuses only what it is sure of.
+// judgeHeaderless refuses what it is sure of, and what it can't check now.
 func (e *Encoder) judgeHeaderless() error {
-	newest, _ := e.newestValues() // a producer needs no right to read the topic
+	newest, err := e.newestValues()
+	if err != nil {
+		return fmt.Errorf("the topic's newest values may need a registry's header, and can't be read: %w", err)
+	}
 	if newest.AreLikeGlue {
 		return errors.New("the topic's newest values have the header of AWS Glue, which klogfs can't write; " +
 			"to store values without it, use klogfs produce --force")
@@ -39,13 +42,17 @@ func (e *Encoder) judgeHeaderless() error {
 		return nil
 	}
 	subject := schema.Owner{Topic: e.tp.Topic}.DefaultSubject()
-	latest, _ := e.r.askLatest(subject, e.tp) // a producer with a file needs no registry
+	latest, err := e.r.askLatest(subject, e.tp)
+	if err != nil && newest.MostHaveIDs { // else a producer with a file needs no registry
+		return fmt.Errorf("--decode writes no registry's header, but the topic's newest values have one, and the subject %s can't be looked up: %w; "+
+			"to store values without it, use klogfs produce --force", subject, err)
+	}
 	if latest.ID == 0 {
 		return nil
 	}
 	for _, id := range newest.IDs {
 		_, err := e.r.findFor(id, e.tp, false) // plain Avro may only look as if it had one
-		if err == nil {
+		if err == nil || errors.Is(err, schema.ErrUnavailable) {
 			return fmt.Errorf("--decode writes no registry's header, but the topic has the subject %s, and its newest values have the schema ID %s; "+
 				"to write them with one, leave out --decode for this topic, or give klogfs produce --value-schema %[1]s", subject, id)
 		}

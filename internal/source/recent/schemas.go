@@ -39,8 +39,11 @@ func (r *Reader) GuardHeaders(ctx context.Context, encoder format.Encoder, topic
 	}
 	begun := time.Now()
 	checker.CheckHeadersWith(func() (schema.NewestValues, error) {
-		newest, err := r.find(ctx, topic, begun, search{reportsDenial: true})
-		return describeValues(newest), err
+		newest, err := r.find(ctx, topic, begun, search{})
+		if errors.Is(err, ErrNoAnswer) && len(newest) == 0 {
+			return schema.NewestValues{}, err
+		}
+		return describeValues(newest), nil // a producer needs neither the right to read nor an intact log
 	})
 }
 
@@ -48,8 +51,10 @@ func describeValues(newest []Record) (v schema.NewestValues) {
 	const mostIDs = 16 // each may cost a request
 	values := slices.DeleteFunc(slices.Clone(newest), func(r Record) bool { return r.IsTombstone })
 	v.AreLikeGlue = len(values) > 0 && !slices.ContainsFunc(values, func(r Record) bool { return !r.IsLikeGlue })
-	for _, r := range slices.Backward(values) {
-		if r.ValueID != (schema.ID{}) && len(v.IDs) < mostIDs && !slices.Contains(v.IDs, r.ValueID) {
+	encoded := slices.DeleteFunc(slices.Clone(values), func(r Record) bool { return r.ValueID == schema.ID{} })
+	v.MostHaveIDs = 2*len(encoded) >= len(values)
+	for _, r := range slices.Backward(encoded) {
+		if len(v.IDs) < mostIDs && !slices.Contains(v.IDs, r.ValueID) {
 			v.IDs = append(v.IDs, r.ValueID)
 		}
 	}
