@@ -50,7 +50,7 @@ func mountRecordFlags() []cli.Flag {
 			Usage:       "read less for time/T1..T2, by assuming that timestamps are at most `DURATION` out of order",
 		},
 		&cli.StringFlag{Name: "compression", Value: "none", Usage: "`CODEC`: compress records with gzip, snappy, lz4 or zstd"},
-		partitionerFlag("murmur2_random"),
+		partitionerFlag("the topic's"),
 		boolFlag("write-behind", "let a write return before the cluster has its lines"),
 		&cli.IntFlag{Name: "list-limit", Value: 1000, Usage: "list the newest `N` offsets, or all with 0"},
 		boolFlag("exact-sizes", "give every program exact file sizes, however long it takes"),

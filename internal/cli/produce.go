@@ -56,7 +56,7 @@ func produceFlags() []cli.Flag {
 			&cli.StringFlag{Name: "topic", Usage: "store in `TOPIC`, in place of the argument"},
 			&cli.IntFlag{Name: "partition", Aliases: []string{"p"}, DefaultText: "by key", Usage: "store all records in partition `N`"},
 			boolFlag("keep-partition", "store each JSON record in the partition that it names"),
-			partitionerFlag("the mount's, or murmur2_random"),
+			partitionerFlag("the mount's, or the topic's"),
 			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "`CODEC`: compress records with gzip, snappy, lz4 or zstd"},
 		),
 	)

@@ -62,6 +62,9 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 	}
 	oneAtATime(&opts)
 	newest.AllowPlainJSON(ctx, opts.Syntax.Encoder, opts.Topic)
+	if mount, ok := to.Destination.(interface{ Force() }); ok && opts.Force {
+		mount.Force()
+	}
 	if !opts.Force {
 		newest.GuardHeaders(ctx, opts.Syntax.Encoder, opts.Topic)
 	}
@@ -79,6 +82,9 @@ func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockByt
 		if err := checkFiles(inputs, &opts); err != nil {
 			return Result{}, err
 		}
+	}
+	if err := inspectFiles(inputs, &opts.Syntax, to.partitions, blockBytes); err != nil {
+		return Result{}, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -20,7 +20,10 @@ type encoded interface {
 // prepare encodes a chunk, or leaves that to its partition.
 func (e *encoder) prepare(c chunk, parts []produce.Log, keyless int) (encoded, error) {
 	if to, ok := parts[keyless].(source.LineLog); ok && e.mayLeave(c) && topicTakesAll(c.text, parts[keyless].Encoding()) {
-		return plainLines{to, c.text, int64(c.lines)}, produce.CheckValues(&e.opts.Syntax, c.text)
+		if err := produce.Inspect(&e.opts.Syntax, c.text, len(parts)); err != nil {
+			return nil, err
+		}
+		return plainLines{to, c.text, int64(c.lines)}, nil
 	}
 	return produce.Encode(&e.opts.Syntax, c.text, parts, keyless)
 }

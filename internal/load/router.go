@@ -6,6 +6,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/admission"
 	"klogfs/internal/source/recent"
+	"klogfs/logstore/config"
 )
 
 var advice = admission.Advice{
@@ -25,7 +26,7 @@ func newRouter(ctx context.Context, s source.Source, newest *recent.Reader, to *
 		Partition:     opts.Partition,
 		KeepPartition: opts.KeepPartition,
 		Force:         opts.Force,
-		IsCompacted:   func() bool { return to.config.Compact },
+		Config:        func() config.Topic { return *to.config },
 		HasSubject:    opts.HasSubject,
 		Await:         func(read func(context.Context) error) error { return read(ctx) },
 		Note:          func(message, detail string) { opts.Note(message + ": " + detail) },

@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore/format"
+	"klogfs/logstore/produce"
 )
 
 // checkStart refuses an input that has no lines. Unless the user has chosen a format, it also refuses one whose lines aren't values.
@@ -70,15 +71,39 @@ func beginsWithRecord(text []byte) bool {
 func checkFiles(inputs []*Input, opts *Options) error {
 	buf := make([]byte, leastBlockBytes)
 	for _, in := range inputs {
-		if err := checkStart(in, in.peek(buf), opts); err != nil {
+		if err := checkStart(in, in.peek(buf, 0), opts); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// peek returns the start of a file that can be read twice, and otherwise nothing. The reader reports errors.
-func (in *Input) peek(buf []byte) []byte {
+// inspectFiles shows the router lines from all parts of a large copy. Its first block may have only one partition of the source.
+func inspectFiles(inputs []*Input, s *format.Syntax, partitions, blockBytes int) error {
+	const spots, spotBytes = 128, 16 << 10
+	var total int64
+	for _, in := range inputs {
+		total += max(in.Size, 0)
+	}
+	if s.Format != format.JSONL || partitions == 1 || len(inputs) == 1 && total <= int64(blockBytes) {
+		return nil
+	}
+	var lines []byte
+	buf := make([]byte, spotBytes)
+	for _, in := range inputs {
+		for at := int64(0); at < in.Size; at += max(total/spots, spotBytes) {
+			text := in.peek(buf, at)
+			if at > 0 {
+				_, text, _ = bytes.Cut(text, newline)
+			}
+			lines = append(lines, text[:bytes.LastIndexByte(text, '\n')+1]...)
+		}
+	}
+	return produce.Inspect(s, lines, partitions)
+}
+
+// peek returns a part of a file that can be read twice, and otherwise nothing. The reader reports errors.
+func (in *Input) peek(buf []byte, at int64) []byte {
 	if in.Size <= 0 {
 		return nil
 	}
@@ -90,6 +115,6 @@ func (in *Input) peek(buf []byte) []byte {
 		return nil
 	}
 	defer f.Close() //nolint:errcheck // it was only read
-	n, _ := f.ReadAt(buf, 0)
+	n, _ := f.ReadAt(buf, at)
 	return buf[:n]
 }

@@ -72,6 +72,8 @@ type Topic struct {
 	Recompress bool
 	// Partitioner is that of the store, because a topic has no key for it.
 	Partitioner partitioner.Partitioner
+	// AwaitsRetention is set while a cluster hasn't answered the request for the configuration. RetentionMs is then an hour.
+	AwaitsRetention bool
 	// TimestampType is message.timestamp.type.
 	TimestampType batch.TimestampType
 	// TimestampBeforeMaxMs and TimestampAfterMaxMs are message.timestamp.before.max.ms and

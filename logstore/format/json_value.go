@@ -6,8 +6,11 @@ import "encoding/base64"
 func (p *Parser) parseKeyOrValue() ([]byte, error) {
 	p.skipSpace()
 	at := p.pos
-	if at < len(p.line) && (p.line[at] == '"' || p.line[at] == 'n') {
-		return p.parseBytes()
+	if at < len(p.line) && p.line[at] == '"' {
+		return p.parseString()
+	}
+	if p.acceptWord("null") {
+		return nil, nil
 	}
 	if p.acceptBase64() {
 		inner := p.pos

@@ -34,7 +34,10 @@ func (t Topic) Find(key []byte) (int, record.Location, error) {
 	newest, err := t[home].Find(key)
 	for i, x := range t {
 		isMissing := errors.Is(err, layout.ErrNoRecord)
-		if i == home || !isMissing && (err != nil || !x.mayHave(key)) {
+		if err != nil && !isMissing {
+			break
+		}
+		if i == home || err == nil && !x.mayHave(key) {
 			continue
 		}
 		other, cause := x.Find(key)

@@ -136,7 +136,10 @@ func (w *BatchWriter) header(start, b []byte) (h batch.Header, whole bool, err e
 	if most := w.to.Encoding().Config.MaxMessageBytes; int64(h.Size()) > most {
 		return h, false, fmt.Errorf("record batch of %d bytes is over max.message.bytes (%d): %w", h.Size(), most, ErrTooLarge)
 	}
-	return h, len(start)+len(b) >= h.Size(), w.checkAge(&h)
+	if err := w.checkAge(&h); err != nil {
+		return h, false, err
+	}
+	return h, len(start)+len(b) >= h.Size(), nil
 }
 
 func (w *BatchWriter) refusal(cause error) error {

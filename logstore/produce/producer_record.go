@@ -9,11 +9,6 @@ import (
 	"klogfs/logstore/format"
 )
 
-// Produce appends a record to the partition for its key. It returns the same errors as Append.
-func Produce(ctx context.Context, to Target, r format.ProducerRecord) error {
-	return produceWith(ctx, to, nil, r)
-}
-
 // route returns the partition that a router chooses, or the target's partitioner if the router is nil.
 func route(to Target, router format.Router, r *format.ProducerRecord, partitions, keyless int) (int, error) {
 	if router != nil {
@@ -22,7 +17,8 @@ func route(to Target, router format.Router, r *format.ProducerRecord, partitions
 	return to.Config().Partitioner.Partition(r.Key, partitions, keyless), nil
 }
 
-func produceWith(ctx context.Context, to Target, router format.Router, r format.ProducerRecord) error {
+// appendRecord appends a record to the partition for its key. It returns the same errors as Append.
+func appendRecord(ctx context.Context, to Target, router format.Router, r format.ProducerRecord) error {
 	partitions, keyless, err := to.Choose(len(r.Value))
 	if err != nil {
 		return err

@@ -22,8 +22,10 @@ func routerError(end int, err error) error {
 	return &inputError{end, err}
 }
 
-// CheckValues shows plain lines to the router of a syntax, for a caller that doesn't Encode them. It may return a *LineError.
-func CheckValues(s *format.Syntax, lines []byte) error { return asLineError(inspect(s, nil, lines, 1)) }
+// Inspect shows whole lines to the router of a syntax, as Encode does. It may return a *LineError.
+func Inspect(s *format.Syntax, lines []byte, partitions int) error {
+	return asLineError(inspect(s, nil, lines, partitions))
+}
 
 // inspect shows whole lines to the router. start is the beginning of the first line.
 func inspect(s *format.Syntax, start, lines []byte, partitions int) error {

@@ -127,7 +127,7 @@ func (w *ValueWriter) FlushContext(ctx context.Context) error {
 	if value == nil {
 		value = []byte{}
 	}
-	return produceWith(ctx, w.to, w.router, format.ProducerRecord{Key: w.key, Value: value})
+	return appendRecord(ctx, w.to, w.router, format.ProducerRecord{Key: w.key, Value: value})
 }
 
 // Discard loses the value, because its writer can't finish it. Writes fail until Flush. It returns the error that they

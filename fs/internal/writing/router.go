@@ -6,6 +6,7 @@ import (
 
 	"klogfs/internal/source"
 	"klogfs/internal/source/admission"
+	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
@@ -36,9 +37,11 @@ func (all *Files) NewRouter(to source.Target, file string, request func() contex
 	topic := TopicOf(to)
 	w := admission.Writer{
 		Topic: topic,
-		IsCompacted: func() bool {
-			target, isKnown := to.(produce.Target)
-			return isKnown && target.Config().Compact
+		Config: func() (c config.Topic) {
+			if target, ok := to.(produce.Target); ok {
+				c = target.Config()
+			}
+			return c
 		},
 		HasSubject: func(subject string) (bool, error) { return all.mount.HasSubject(request(), topic, subject) },
 		Await:      func(read func(context.Context) error) error { return all.mount.UntilEnded(request(), read) },

@@ -161,7 +161,9 @@ func (j *jsonJudge) findReader(r, w *subschema) findings {
 func (j *jsonJudge) compareBranches(r, w *subschema) findings {
 	readers, writers := len(r.branches), len(w.branches)
 	// With a single branch, the three forms mean the same.
-	readerIsWider := r.form == "anyOf" || readers == 1 && w.form == "allOf" || writers == 1 && (readers == 1 || r.form == "oneOf")
+	dropsDemands := readers == 1 && w.form == "allOf"
+	addsChoices := writers == 1 && (readers == 1 || r.form == "oneOf")
+	readerIsWider := r.form == "anyOf" || dropsDemands || addsChoices
 	demandsMore := readers > writers && r.form == "allOf"
 	offersLess := readers < writers && w.form != "allOf"
 	if r.form != w.form && !readerIsWider || demandsMore || offersLess {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/source"
 	"klogfs/logstore/format"
 )
 
@@ -29,7 +30,11 @@ func (r *Router) CheckAges(expiry int64, ages []format.Age) (refused int, _ erro
 	if err != nil {
 		return 0, err
 	}
-	if i := slices.Index(areSafe, false); i >= 0 {
+	i := slices.Index(areSafe, false)
+	if i >= 0 && r.w.Config().AwaitsRetention {
+		return 0, r.doubtAge(errNoRetention)
+	}
+	if i >= 0 {
 		return atRisk[i], r.refuseExpired(ages[atRisk[i]].Expired, partitions[i])
 	}
 	if r.retained == nil {
@@ -58,9 +63,15 @@ func (r *Router) haveRecordsSince(partitions []int, since int64) (have []bool, e
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%w; retention may delete a record at once that is this old; to store it anyway, %s", unchecked(err), r.topics.Advice.Force)
+		return nil, r.doubtAge(err)
 	}
 	return have, nil
+}
+
+var errNoRetention = fmt.Errorf("the request for its retention has %w", source.ErrTimeout)
+
+func (r *Router) doubtAge(cause error) error {
+	return fmt.Errorf("%w; retention may delete a record at once that is this old; to store it anyway, %s", unchecked(cause), r.topics.Advice.Force)
 }
 
 func (r *Router) refuseExpired(ms int64, partition int) error {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"klogfs/internal/source/recent"
+	"klogfs/internal/source"
 	"klogfs/logstore/format"
 )
 
@@ -31,7 +31,12 @@ func TestAges(t *testing.T) {
 	check("a new record", -1, format.Age{Partition: 0, Expired: -1, Retained: fresh})
 	check("after the new record", -1, oldIn(0))
 
-	topic.err = recent.ErrNoAnswer
+	topic.awaitsRetention = true
+	if _, err := r.CheckAges(expiry, []format.Age{oldIn(2)}); !errors.Is(err, format.ErrUnchecked) {
+		t.Errorf("without the configuration: %v", err)
+	}
+	topic.awaitsRetention = false
+	topic.err = source.ErrTimeout
 	if _, err := r.CheckAges(expiry, []format.Age{oldIn(2)}); !errors.Is(err, format.ErrUnchecked) {
 		t.Errorf("without an answer: %v", err)
 	}

@@ -2,9 +2,8 @@ package admission
 
 import (
 	"bytes"
-	"fmt"
 	"iter"
-	"slices"
+	"math"
 
 	"klogfs/logstore/format"
 )
@@ -23,6 +22,8 @@ const (
 // copied is what the lines of a writer have shown so far.
 type copied struct {
 	keys []key
+	// last is the highest partition of those keys.
+	last int
 	// doubt is nil if the chosen partitioner may place these keys.
 	doubt error
 }
@@ -83,11 +84,13 @@ func (c *copied) add(keys []key) bool {
 	for _, k := range keys {
 		if c.needs(k) {
 			c.keys = append(c.keys, k)
+			c.last = max(c.last, k.partition)
 		}
 	}
 	return len(c.keys) > before
 }
 
+// needs reports whether a key is new evidence. The last partition always is, because it shows the size of the source.
 func (c *copied) needs(k key) bool {
 	neighbors := 0
 	for _, known := range c.keys {
@@ -99,14 +102,14 @@ func (c *copied) needs(k key) bool {
 		}
 		neighbors++
 	}
-	return neighbors < mostPerPartition && len(c.keys) < mostCopied
+	return k.partition > c.last || neighbors < mostPerPartition && len(c.keys) < mostCopied
 }
 
 // judgeCopy returns an error if the source may have as many partitions as the topic, and the keys would leave theirs. The caller
 // must hold mu.
 func (r *Router) judgeCopy(partitions int) error {
 	keys := r.copy.keys
-	last := slices.MaxFunc(keys, func(a, b key) int { return a.partition - b.partition }).partition
+	last := r.copy.last
 	same, chance := bestFit(keys, partitions)
 	other, otherChance := fitOtherSize(keys, last+1, partitions)
 	switch {
@@ -115,12 +118,18 @@ func (r *Router) judgeCopy(partitions int) error {
 	case otherChance <= clearChance:
 		r.followCopy(other)
 	case last >= partitions: // no copy into a smaller topic can keep the partitions
+	case last == 0 && chance > likelyChance: // the source may have one partition, as many topics of dead letters do
 	case same != nil && same != r.family() && !r.contradicts(same, partitions):
-		return r.refuseCopy(fmt.Sprintf("%s, fits, but they are too few to be sure", same.describe()))
-	case same == nil && other == nil && last > 0:
+		return r.refuseCopy(same.describe() + ", fits, but they are too few to be sure")
+	case same == nil && other == nil && r.copy.mayHave(partitions):
 		return r.refuseCopy("no known partitioner has put them there")
 	}
 	return nil
+}
+
+// mayHave reports whether the source may have some partitions, although no key was seen in those after the last.
+func (c *copied) mayHave(partitions int) bool {
+	return math.Pow(float64(c.last+1)/float64(partitions), float64(len(c.keys))) > likelyChance
 }
 
 // fitOtherSize is like bestFit for a source with at least some partitions, but not as many as the topic has.
@@ -133,7 +142,7 @@ func fitOtherSize(keys []key, least, except int) (*family, float64) {
 	return nil, 1
 }
 
-// contradicts reports whether the topic has keys, and the chosen partitioner fits them better than a family.
+// contradicts reports whether a family misplaces more of the topic's own keys than the chosen partitioner does.
 func (r *Router) contradicts(f *family, partitions int) bool {
 	return countMisplaced(r.found.keys, f.Partitioner, partitions, r.found.misplaced) > r.found.misplaced
 }
@@ -149,5 +158,5 @@ func (r *Router) followCopy(f *family) {
 func (r *Router) refuseCopy(reason string) error {
 	advice := r.topics.Advice
 	return refuse("the keys would leave the partitions that their lines name, where their producers may look for them; %s; "+
-		"to keep the partitions, %s; to choose them anew, %s %s", reason, advice.Keep, advice.Partitioner, r.family())
+		`to keep the partitions, %s; to choose them anew, remove the field "partition", or %s %s`, reason, advice.Keep, advice.Partitioner, r.family())
 }

@@ -31,7 +31,7 @@ func TestCopy(t *testing.T) {
 		"Java":                 {java, nil, "murmur2", ""},
 		"few of Java":          {java[:2], nil, "murmur2", ""},
 		"kcat":                 {kcat, nil, "consistent", "note"},
-		"few of kcat":          {kcat[:3], nil, "", "too few to be sure; to keep the partitions, keep; to choose them anew, use murmur2_random"},
+		"few of kcat":          {kcat[:3], nil, "", "too few to be sure; to keep the partitions, keep; to choose them anew"},
 		"few, and other keys":  {kcat[:3], java[:3], "murmur2", ""},
 		"into a busy topic":    {kcat, java, "murmur2", ""},
 		"into a topic of kcat": {java, kcat, "consistent", "note"},
@@ -40,6 +40,7 @@ func TestCopy(t *testing.T) {
 		"Sarama, from 64":      {written(t, "fnv1a", 50, 64), nil, "fnv1a", "note"},
 		"from 1":               {written(t, "consistent", 50, 1), nil, "murmur2", ""},
 		"custom":               {written(t, "random", 50, 6), nil, "", "no known partitioner has put them there"},
+		"custom, from 4":       {written(t, "random", 50, 4), nil, "murmur2", ""},
 		"custom, from 8":       {written(t, "random", 50, 8), nil, "murmur2", ""},
 	} {
 		topic := &fakeTopic{records: test.topic}
@@ -55,13 +56,24 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// However the lines of a copy arrive, no key leaves its partition.
+// A single dead letter passes, whatever its key fits by chance.
+func TestCopyFromOnePartition(t *testing.T) {
+	for _, record := range written(t, "murmur2", 30, 1) {
+		if err := inspectCopyOf(new(fakeTopic).router(), []recent.Record{record}, 3); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// Once a copy has shown that its source has several partitions, no key leaves its partition, however the lines arrive.
 func TestCopyLineByLine(t *testing.T) {
 	for _, name := range []string{"murmur2", "consistent", "fnv1a"} {
 		for partitions := 2; partitions <= 12; partitions++ {
 			r := new(fakeTopic).router()
 			stored := 0
-			for _, record := range written(t, name, 60, partitions) {
+			records := written(t, name, 70, partitions)
+			first := slices.IndexFunc(records, func(r recent.Record) bool { return r.Partition > 0 })
+			for _, record := range records[first:][:60] {
 				if inspectCopyOf(r, []recent.Record{record}, partitions) != nil {
 					continue
 				}

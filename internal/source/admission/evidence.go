@@ -35,7 +35,7 @@ func (f *family) describe() string { return f.String() + ", the default of " + f
 const (
 	// clearChance is enough to use the partitioner. It takes 30 keys in 2 partitions, 12 in 6, or 5 in 64.
 	clearChance = 1e-9
-	// likelyChance is enough to refuse a tombstone, which costs only another try.
+	// likelyChance is enough to refuse a tombstone, and to leave the keys that were seen where they are.
 	likelyChance = 1e-2
 )
 
@@ -43,6 +43,10 @@ const (
 type key struct {
 	bytes     []byte
 	partition int
+}
+
+func (k key) isPlacedBy(p partitioner.Partitioner, partitions int) bool {
+	return p.Partition(k.bytes, partitions, k.partition) == k.partition
 }
 
 // keysOf returns the keys of records, once for each partition. Tombstones count only if there is nothing else, because they may
@@ -69,7 +73,7 @@ func keysOf(records []recent.Record) []key {
 // countMisplaced returns how many keys aren't where a partitioner puts them. It stops counting above a limit.
 func countMisplaced(keys []key, p partitioner.Partitioner, partitions, limit int) (n int) {
 	for _, k := range keys {
-		if p.Partition(k.bytes, partitions, k.partition) != k.partition {
+		if !k.isPlacedBy(p, partitions) {
 			n++
 		}
 		if n > limit {

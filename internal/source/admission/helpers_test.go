@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"klogfs/internal/source/recent"
+	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partitioner"
 )
@@ -44,15 +45,17 @@ func erased(records []recent.Record) []recent.Record {
 type fakeTopic struct {
 	Topics
 	records, oldest []recent.Record
+	oldestErr       error
 	// retained has the partitions with a record within the retention.
 	retained []int
 	err      error
 	reads    int
 	// deletes is set if the topic isn't compacted.
-	deletes    bool
-	subjects   []string
-	subjectErr error
-	said       []string
+	deletes         bool
+	awaitsRetention bool
+	subjects        []string
+	subjectErr      error
+	said            []string
 }
 
 func (f *fakeTopic) Newest(context.Context, string, recent.Query) ([]recent.Record, error) {
@@ -60,7 +63,9 @@ func (f *fakeTopic) Newest(context.Context, string, recent.Query) ([]recent.Reco
 	return f.records, f.err
 }
 
-func (f *fakeTopic) Oldest(context.Context, string) ([]recent.Record, error) { return f.oldest, f.err }
+func (f *fakeTopic) Oldest(context.Context, string) ([]recent.Record, error) {
+	return f.oldest, f.oldestErr
+}
 
 func (f *fakeTopic) HaveRecordsSince(_ context.Context, _ string, partitions []int, _ int64) (have []bool, _ error) {
 	for _, n := range partitions {
@@ -73,12 +78,12 @@ func (f *fakeTopic) router() *Router {
 	f.Records = f
 	f.Advice = Advice{Partitioner: "use", Partition: "choose one", Keep: "keep", Force: "force"}
 	return f.NewRouter(Writer{
-		Topic:       "t",
-		IsCompacted: func() bool { return !f.deletes },
-		HasSubject:  func(subject string) (bool, error) { return slices.Contains(f.subjects, subject), f.subjectErr },
-		Await:       func(read func(context.Context) error) error { return read(context.Background()) },
-		Note:        func(message, _ string) { f.said = append(f.said, "note: "+message) },
-		Warn:        func(message, detail string) { f.said = append(f.said, message+": "+detail) },
+		Topic:      "t",
+		Config:     func() config.Topic { return config.Topic{Compact: !f.deletes, AwaitsRetention: f.awaitsRetention} },
+		HasSubject: func(subject string) (bool, error) { return slices.Contains(f.subjects, subject), f.subjectErr },
+		Await:      func(read func(context.Context) error) error { return read(context.Background()) },
+		Note:       func(message, _ string) { f.said = append(f.said, "note: "+message) },
+		Warn:       func(message, detail string) { f.said = append(f.said, message+": "+detail) },
 	})
 }
 

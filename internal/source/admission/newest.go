@@ -23,8 +23,7 @@ type newest struct {
 	hasSubject map[string]bool
 }
 
-// readNewest returns some of the topic's newest records. There are none if the user may not read them, or if they are damaged:
-// a producer needs neither. A source that is only slow causes an error. The caller must hold mu.
+// readNewest returns some of the topic's newest records. The caller must hold mu.
 func (r *Router) readNewest(q recent.Query) ([]recent.Record, error) {
 	if time.Since(r.newest.read) < newestAge && (r.newest.hasKeys || !q.NeedsKeys) {
 		return r.newest.records, nil
@@ -34,17 +33,17 @@ func (r *Router) readNewest(q recent.Query) ([]recent.Record, error) {
 		records, err = r.topics.Records.Newest(ctx, r.w.Topic, q)
 		return err
 	})
-	if errors.Is(err, context.Canceled) || errors.Is(err, recent.ErrNoAnswer) && len(records) == 0 {
+	if err != nil {
 		return nil, unchecked(err)
 	}
 	r.newest = newest{read: time.Now(), records: records, hasKeys: q.NeedsKeys}
 	return records, nil
 }
 
-// awaitNewest is like readNewest, but gives a slow source all of its timeout.
+// awaitNewest is like readNewest, but tries again after a failure, with all of the source's timeout.
 func (r *Router) awaitNewest(q recent.Query) ([]recent.Record, error) {
 	records, err := r.readNewest(q)
-	if errors.Is(err, recent.ErrNoAnswer) && q.Since.IsZero() {
+	if isUnanswered(err) && q.Since.IsZero() {
 		q.Since = time.Now()
 		return r.readNewest(q)
 	}
@@ -77,3 +76,6 @@ func (r *Router) hasSubject(subject string) (bool, error) {
 }
 
 func unchecked(cause error) error { return fmt.Errorf("%w: %w", format.ErrUnchecked, cause) }
+
+// isUnanswered reports whether a read has failed although the writer still waits.
+func isUnanswered(err error) bool { return err != nil && !errors.Is(err, context.Canceled) }

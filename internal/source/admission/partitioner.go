@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/partitioner"
@@ -62,11 +63,46 @@ func (r *Router) choose(isTombstone bool, partitions int) error {
 		}
 		r.found = judge(records, r.partitioner(), partitions)
 	}
+	r.pin(partitions)
 	r.chosen.Store(new(r.partitioner()))
 	if !isTombstone && r.found.misplaced > len(r.found.keys)/10 {
-		r.w.Warn("keys go to other partitions than before", r.explain(r.found, "newest"))
+		r.w.Warn("keys may go to other partitions than before", r.explain(r.found, "newest"))
 	}
 	return nil
+}
+
+// pin keeps the keys that were seen where they are, if another family has probably put them there, but isn't adopted. Some topics
+// never have enough keys for that, and others have producers of two families.
+func (r *Router) pin(partitions int) {
+	if r.isNamed() || r.found.misplaced == 0 || r.family() != families[0] || r.found.clear() == families[0] {
+		return
+	}
+	p := r.partitioner()
+	misplaced := slices.DeleteFunc(slices.Clone(r.found.keys), func(k key) bool { return k.isPlacedBy(p, partitions) })
+	other, chance := bestFit(misplaced, partitions)
+	if r.found.favorsOther() {
+		chance = min(chance, r.found.chance)
+	}
+	if other == nil || chance > likelyChance {
+		return
+	}
+	pinned := map[string]int{}
+	for _, k := range misplaced {
+		if k.isPlacedBy(other.Partitioner, partitions) {
+			pinned[string(k.bytes)] = k.partition
+		}
+	}
+	r.pinned.Store(&pinned)
+}
+
+// partitionOf returns the partition for a key.
+func (r *Router) partitionOf(key []byte, partitions, keyless int) int {
+	if pinned := r.pinned.Load(); pinned != nil {
+		if n, ok := (*pinned)[string(key)]; ok && n < partitions {
+			return n
+		}
+	}
+	return r.partitioner().Partition(key, partitions, keyless)
 }
 
 // readKeys returns the newest records with keys. A partitioner that the user has named needs no answer.
@@ -74,7 +110,7 @@ func (r *Router) readKeys(isTombstone bool) ([]recent.Record, error) {
 	q := recent.Query{NeedsKeys: true}
 	if r.isNamed() {
 		records, err := r.readNewest(q)
-		if errors.Is(err, recent.ErrNoAnswer) {
+		if isUnanswered(err) {
 			return nil, nil
 		}
 		return records, err
@@ -83,7 +119,7 @@ func (r *Router) readKeys(isTombstone bool) ([]recent.Record, error) {
 		q.Since = r.begun
 	}
 	records, err := r.awaitNewest(q)
-	if errors.Is(err, recent.ErrNoAnswer) {
+	if isUnanswered(err) {
 		return nil, fmt.Errorf("%w; to write without knowing the partitioner of its keys, %s NAME", err, r.topics.Advice.Partitioner)
 	}
 	return records, err

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
 )
@@ -48,6 +49,20 @@ func TestAdoption(t *testing.T) {
 		checkPlaces(t, name, r, test.want, test.partitions)
 		checkPlaces(t, name+", written behind", r.Checked(), test.want, test.partitions)
 		topic.checkSaid(t, name, nil, test.said)
+	}
+}
+
+// Keys stay where another partitioner has probably put them, in a topic with few keys and in one with two families of producers.
+func TestSeenKeysStay(t *testing.T) {
+	kcat := written(t, "consistent", 10, 3)
+	for _, records := range [][]recent.Record{kcat, slices.Concat(kcat, written(t, "murmur2", 10, 3))} {
+		r := (&fakeTopic{records: records}).router()
+		for _, record := range records {
+			if got, err := route(r, string(record.Key), "v", 3); got != record.Partition || err != nil {
+				t.Errorf("%s goes from partition %d to %d: %v", record.Key, record.Partition, got, err)
+			}
+		}
+		checkPlaces(t, "other keys", r, "murmur2", 3)
 	}
 }
 
@@ -100,7 +115,7 @@ func TestTombstones(t *testing.T) {
 		"not compacted": {&fakeTopic{records: kcat[:8], deletes: true}, "fits: use consistent_random" + findRest},
 		"grown":         {&fakeTopic{records: written(t, "murmur2", 50, 4)}, "choose one" + findRest},
 		"old keys":      {&fakeTopic{records: java, oldest: kcat}, "a tombstone may miss an old key"},
-		"old unread":    {&fakeTopic{records: java, err: recent.ErrNoAnswer}, "can't read the oldest"},
+		"old unread":    {&fakeTopic{records: java, oldestErr: source.ErrTimeout}, "can't read the oldest"},
 	} {
 		_, err := route(test.topic.router(), "k", "", 6)
 		test.topic.checkSaid(t, name, err, test.said)
@@ -110,19 +125,19 @@ func TestTombstones(t *testing.T) {
 	}
 }
 
-// A writer waits for the keys, and can try again. It goes on if the log is damaged, or if the user has named the partitioner.
+// A writer waits for the keys, and can try again. It goes on without them if the user has named the partitioner.
 func TestTopicCantBeRead(t *testing.T) {
 	topic := new(fakeTopic)
 	r := topic.router()
-	for _, topic.err = range []error{context.Canceled, recent.ErrNoAnswer} {
+	for _, topic.err = range []error{context.Canceled, source.ErrTimeout} {
 		if _, err := route(r, "k", "v", 6); !errors.Is(err, topic.err) || !errors.Is(err, format.ErrUnchecked) {
 			t.Errorf("for %v, got %v", topic.err, err)
 		}
 	}
-	topic.err = errors.New("damage")
-	checkPlaces(t, "damage", r, "murmur2", 6)
+	topic.err = nil
+	checkPlaces(t, "after the outage", r, "murmur2", 6)
 
-	topic.err = recent.ErrNoAnswer
+	topic.err = source.ErrTimeout
 	topic.Partitioner = named(t, "fnv1a")
 	checkPlaces(t, "named", topic.router(), "fnv1a", 6)
 }

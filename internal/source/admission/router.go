@@ -12,6 +12,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/recent"
+	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partitioner"
 )
@@ -49,7 +50,7 @@ type Records interface {
 type Advice struct {
 	// Partitioner is followed by the name of one.
 	Partitioner string
-	// Partition says how to choose the partition oneself, and Keep how a copy keeps the partitions.
+	// Partition says how to choose the partition oneself, and Keep how a copy keeps its partitions.
 	Partition, Keep string
 	// EncodeKeys and EncodeValues say how to use the topic's schemas.
 	EncodeKeys, EncodeValues string
@@ -68,8 +69,8 @@ type Writer struct {
 	KeepPartition bool
 	// Force takes old records, and those without the topic's schemas.
 	Force bool
-	// IsCompacted reports whether the topic is known to be compacted.
-	IsCompacted func() bool
+	// Config returns the topic's configuration, as far as it is known.
+	Config func() config.Topic
 	// HasSubject reports whether the topic's registry has a subject.
 	HasSubject func(subject string) (bool, error)
 	// Await calls a function with a context that ends if the writer is interrupted.
@@ -86,6 +87,7 @@ type Router struct {
 
 	// These spare the next records the lock. chosen is nil before the first key.
 	chosen           atomic.Pointer[partitioner.Partitioner]
+	pinned           atomic.Pointer[map[string]int]
 	isCopyKnown      atomic.Bool
 	takesTombstones  atomic.Bool
 	takesPlainValues atomic.Bool
@@ -154,7 +156,7 @@ func (r *Router) place(record *format.ProducerRecord, from format.Origin, partit
 	case r.w.KeepPartition:
 		return r.keep(from.Partition, partitions)
 	case r.hashes(record, partitions):
-		return r.partitioner().Partition(record.Key, partitions, keyless), nil
+		return r.partitionOf(record.Key, partitions, keyless), nil
 	}
 	return keyless, nil
 }

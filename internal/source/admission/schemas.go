@@ -2,19 +2,20 @@ package admission
 
 import (
 	"bytes"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"iter"
 	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
 )
 
-// inspectValues checks the first lines of a sample. More would slow down plain text, which no check lets pass for good.
+// inspectValues looks for JSON among the first lines of a sample. Each write of other text comes here, so more would slow that down.
 func (r *Router) inspectValues(sample iter.Seq2[int, []byte]) (int, error) {
 	if r.w.Force || r.takesPlainValues.Load() {
 		return 0, nil
@@ -24,7 +25,8 @@ func (r *Router) inspectValues(sample iter.Seq2[int, []byte]) (int, error) {
 		if isJSON(line) {
 			return end, r.checkPlain(false)
 		}
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			break
 		}
 	}
@@ -39,16 +41,25 @@ func (r *Router) checkValueSchema(record *format.ProducerRecord, from format.Ori
 	return r.checkPlain(false)
 }
 
-// isJSON reports whether a value begins like an object or an array.
+// isJSON reports whether a value begins like an object or an array, or is a string.
 func isJSON(value []byte) bool {
 	const space = " \t\r\n"
-	if len(value) == 0 || 'A' <= value[0] && value[0] <= 'z' && value[0] != '[' { // most text, at once
+	if len(value) == 0 || !mayBeginJSON[value[0]] {
 		return false
 	}
-	value = bytes.TrimLeft(bytes.TrimPrefix(value, []byte("\ufeff")), space)
+	value = bytes.TrimLeft(bytes.TrimPrefix(value, []byte(usertext.BOM)), space)
 	inner := bytes.TrimLeft(value, "[{"+space)
-	return len(inner) < len(value) && (len(inner) == 0 || bytes.IndexByte([]byte(`"}]`), inner[0]) >= 0 || value[len(value)-1] == ']')
+	switch {
+	case len(inner) == len(value):
+		return bytes.HasPrefix(value, []byte(`"`)) && json.Valid(value)
+	case len(inner) == 0:
+		return true
+	}
+	return inner[0] == '"' || inner[0] == '}' || bytes.HasSuffix(value, []byte("]"))
 }
+
+// mayBeginJSON also has the first byte of a byte order mark.
+var mayBeginJSON = [256]bool{'{': true, '[': true, '"': true, ' ': true, '\t': true, '\r': true, '\n': true, 0xef: true}
 
 func hasIDInHeader(record *format.ProducerRecord, header, side string) bool {
 	return slices.ContainsFunc(record.Headers, func(h batch.RecordHeader) bool {
@@ -72,9 +83,13 @@ func (r *Router) checkKeySchema(record *format.ProducerRecord, from format.Origi
 // checkPlain refuses a key or a value without a schema ID, if the topic has a subject for them, and its newest ones have IDs.
 func (r *Router) checkPlain(isKey bool) error {
 	owner := schema.Owner{Topic: r.w.Topic, Keys: isKey}
-	takes, idsOf, encode := &r.takesPlainValues, valueIDs, r.topics.Advice.EncodeValues
+	takes := &r.takesPlainValues
+	idsOf := valueIDs
+	encode := r.topics.Advice.EncodeValues
 	if isKey {
-		takes, idsOf, encode = &r.takesPlainKeys, keyIDs, r.topics.Advice.EncodeKeys
+		takes = &r.takesPlainKeys
+		idsOf = keyIDs
+		encode = r.topics.Advice.EncodeKeys
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -103,7 +118,7 @@ func (r *Router) checkPlain(isKey bool) error {
 // readForSubject returns the newest records. It waits for a slow source only if that has a subject. The caller must hold mu.
 func (r *Router) readForSubject(subject string) ([]recent.Record, error) {
 	records, err := r.readNewest(recent.Query{})
-	if !errors.Is(err, recent.ErrNoAnswer) {
+	if !isUnanswered(err) {
 		return records, err
 	}
 	if has, err := r.w.HasSubject(subject); err == nil && !has {

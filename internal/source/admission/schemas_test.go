@@ -7,6 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/schema"
+	"klogfs/internal/source"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
 )
@@ -26,8 +27,8 @@ func TestPlainValues(t *testing.T) {
 		"no subject":    {&fakeTopic{records: []recent.Record{encoded}}, ""},
 		"registry down": {&fakeTopic{records: []recent.Record{encoded}, subjectErr: errors.New("down")}, "look up the subject t-value: down"},
 		"plain, down":   {&fakeTopic{records: []recent.Record{{}}, subjectErr: errors.New("down")}, ""},
-		"slow":          {&fakeTopic{err: recent.ErrNoAnswer, subjects: subjects}, "timed out"},
-		"slow, plain":   {&fakeTopic{err: recent.ErrNoAnswer}, ""},
+		"slow":          {&fakeTopic{err: source.ErrTimeout, subjects: subjects}, "timed out"},
+		"slow, plain":   {&fakeTopic{err: source.ErrTimeout}, ""},
 	} {
 		_, err := test.topic.router().Route(&format.ProducerRecord{Value: []byte(`{"a":1}`)}, format.Origin{}, 1, 0)
 		test.topic.checkSaid(t, name, err, test.said)
@@ -38,8 +39,8 @@ func TestPlainValues(t *testing.T) {
 
 func TestIsJSON(t *testing.T) {
 	for value, want := range map[string]bool{
-		`{"a":1}`: true, "\ufeff {\n \"a\"": true, "{}": true, "{": true, `[{"a":1}]`: true, "[1,2]": true, "[]": true,
-		"": false, "text": false, "[info] started": false, "\x00\x00\x00\x00\x07{}": false, "42": false,
+		`{"a":1}`: true, "\ufeff {\n \"a\"": true, "{}": true, "{": true, `[{"a":1}]`: true, "[1,2]": true, "[]": true, `"a"`: true,
+		"": false, "text": false, "[info] started": false, "\x00\x00\x00\x00\x07{}": false, "42": false, `"a" b`: false,
 	} {
 		if got := isJSON([]byte(value)); got != want {
 			t.Errorf("%q: got %v", value, got)

@@ -18,7 +18,7 @@ func (r *Router) checkTombstone(partitions int) error {
 		return nil
 	}
 	switch found := r.found; {
-	case found.favorsOther() && found.chance <= likelyChance && !r.isNamed() && r.w.IsCompacted():
+	case found.favorsOther() && found.chance <= likelyChance && !r.isNamed() && r.w.Config().Compact:
 		return refuse("%s: %s", missesKey, r.explain(found, "newest"))
 	case found.misplaced > 0:
 		r.w.Warn(missesKey, r.explain(found, "newest")+findRest)

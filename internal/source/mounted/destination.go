@@ -24,6 +24,8 @@ const statusAge = 5 * time.Second
 type destination struct {
 	m     *Mount
 	topic string
+	// isForced is set by Force.
+	isForced bool
 
 	mu      sync.Mutex
 	read    time.Time // when the status was read
@@ -88,6 +90,9 @@ func (m *Mount) configOf(st *tree.TopicStatus) *config.Topic {
 	}
 	return &c
 }
+
+// Force makes the mount take the records that it would refuse for their age or their schema. Call it before the first write.
+func (d *destination) Force() { d.isForced = true }
 
 // Prepare implements source.PreparedTarget.
 func (d *destination) Prepare(context.Context) {

@@ -81,7 +81,11 @@ func (f *partitionWriter) open(name string) (file *os.File, err error) {
 	if err != nil {
 		return nil, translate(err, f.tp.String(), nil)
 	}
-	_, _ = system.Ask(file, tree.SkipChecks, []byte{0}) // without that, the mount only checks them again
+	if f.to.isForced {
+		if _, err := system.Ask(file, tree.SkipChecks, []byte{0}); err != nil {
+			return nil, errors.Join(fmt.Errorf("pass --force on to %s: %w; mount it again", m.name, err), file.Close())
+		}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.written, f.files[name] = append(m.written, file), file

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
+	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -24,9 +27,6 @@ const (
 	maxAge     = time.Minute
 	mostTopics = 64
 )
-
-// ErrNoAnswer is returned if the source is too slow.
-var ErrNoAnswer = fmt.Errorf("reading %w", source.ErrTimeout)
 
 // A Reader reads the newest records of topics, and remembers them for a while: a shell loop opens a file for each line.
 // It is safe for concurrent use.
@@ -76,13 +76,23 @@ type Query struct {
 	Since time.Time
 }
 
-// Newest returns a few of the newest records of a topic, which must not be changed. There are none if the user may not read.
-// With an error, there may be some.
+// Newest returns a few of the newest records of a topic, which must not be changed. It leaves out those that the user may not
+// read, and damaged ones, because a producer needs neither. It fails if it has got none, and a later call may get some.
 func (r *Reader) Newest(ctx context.Context, name string, q Query) ([]Record, error) {
-	return r.find(ctx, name, q.Since, search{needsKeys: q.NeedsKeys})
+	records, err := r.find(ctx, name, q.Since, search{needsKeys: q.NeedsKeys})
+	if len(records) > 0 || isLasting(err) {
+		return records, nil
+	}
+	return nil, err
 }
 
-// Oldest is like Newest, for the first keys of a topic. It returns those that it can read in a short time.
+// isLasting reports whether waiting would not help against an error.
+func isLasting(err error) bool {
+	lasting := []error{logstore.ErrOffline, logstore.ErrLost, source.ErrUnsupported, syscall.EIO}
+	return batch.IsCorruption(err) || slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) })
+}
+
+// Oldest is like Newest, for the first keys of a topic. It returns those that it can read in a short time, and any error.
 func (r *Reader) Oldest(ctx context.Context, name string) ([]Record, error) {
 	return r.find(ctx, name, time.Time{}, search{wantsOldest: true})
 }
@@ -141,7 +151,7 @@ func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name strin
 	defer cancel()
 	found, err := q.read(ctx, r, name)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("%w after %v", ErrNoAnswer, limit)
+		err = fmt.Errorf("reading %w after %v", source.ErrTimeout, limit)
 	}
 	return found, err
 }

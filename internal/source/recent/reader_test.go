@@ -126,9 +126,11 @@ func TestReadsOnce(t *testing.T) {
 	s.err = errors.New("outage")
 	check("outage", time.Now(), 3, "outage")
 	check("value after the outage", time.Time{}, 3, "outage")
+	s.err = logstore.ErrOffline
+	check("damage", time.Now(), 4, "<nil>")
 	s.err = source.ErrDenied
-	check("tombstone after the outage", begun, 4, "<nil>")
-	check("denied", time.Now(), 4, "<nil>")
+	check("tombstone after the outage", begun, 5, "<nil>")
+	check("denied", time.Now(), 5, "<nil>")
 }
 
 // After Prepare, the records are those from before the writer's own, and the source is asked only once.

@@ -39,11 +39,8 @@ func (r *Reader) GuardHeaders(ctx context.Context, encoder format.Encoder, topic
 	}
 	begun := time.Now()
 	checker.CheckHeadersWith(func() (schema.NewestValues, error) {
-		newest, err := r.find(ctx, topic, begun, search{})
-		if errors.Is(err, ErrNoAnswer) && len(newest) == 0 {
-			return schema.NewestValues{}, err
-		}
-		return describeValues(newest), nil // a producer needs neither the right to read nor an intact log
+		newest, err := r.Newest(ctx, topic, Query{Since: begun})
+		return describeValues(newest), err
 	})
 }
 

@@ -40,12 +40,20 @@ func (t *Topic) settings() *topicConfig {
 	if c := t.config.Load(); c != nil {
 		return c
 	}
-	c := &topicConfig{Topic: config.NewTopic(nil, nil, t.s.opts.Compression)}
-	c.MaxMessageBytes, c.TimestampAfterMaxMs = mostRecordBytes, math.MaxInt64
-	c.RetentionMs = -1
-	c.Partitioner = t.s.opts.Partitioner
+	c := t.unknownSettings()
+	c.AwaitsRetention = true
+	c.RetentionMs = time.Hour.Milliseconds()
 	t.config.CompareAndSwap(nil, c)
 	return t.config.Load()
+}
+
+func (t *Topic) unknownSettings() *topicConfig {
+	c := &topicConfig{Topic: config.NewTopic(nil, nil, t.s.opts.Compression)}
+	c.MaxMessageBytes = mostRecordBytes
+	c.TimestampAfterMaxMs = math.MaxInt64
+	c.RetentionMs = -1
+	c.Partitioner = t.s.opts.Partitioner
+	return c
 }
 
 // freshSettings is like settings, but reads the configuration again if it is old.
@@ -80,6 +88,10 @@ func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err erro
 		return err
 	})
 	if err != nil {
+		isRefused := ctx.Err() == nil && !errors.Is(err, source.ErrTimeout)
+		if before := t.settings(); isRefused && before.AwaitsRetention {
+			t.config.CompareAndSwap(before, t.unknownSettings())
+		}
 		return c, err
 	}
 	settings := &topicConfig{Topic: config.NewTopic(nil, config.FromCluster(c.Own, c.Inherited), t.s.opts.Compression), known: true}

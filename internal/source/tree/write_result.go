@@ -16,5 +16,5 @@ const (
 	iocRead      = 2
 )
 
-// SkipChecks is the ioctl(2) that tells an open file that its records were compared with the topic already. Its buffer has one byte.
+// SkipChecks is the ioctl(2) with which klogfs produce passes --force on to an open file. Its buffer has one byte.
 const SkipChecks = iocRead<<30 | 1<<16 | 'k'<<8 | 2
