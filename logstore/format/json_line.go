@@ -28,7 +28,7 @@ const (
 // except the value are optional. An unknown field is an error, because it may be a misspelled one.
 func (p *Parser) parseJSON(r *ProducerRecord, s *Syntax) error {
 	p.escapes = escapes{}
-	if !utf8.Valid(p.line) && !kcatStart().Match(p.line) {
+	if !s.IsUTF8 && !utf8.Valid(p.line) && !kcatStart().Match(p.line) {
 		return p.notUTF8(`write binary data as {"base64":"…"}`)
 	}
 	if p.accept('[') {

@@ -58,7 +58,7 @@ func (p *Parser) Trim() {
 
 // parseTSV parses a key, a tab and a value in the text format of PostgreSQL's COPY.
 func (p *Parser) parseTSV(s *Syntax, r *ProducerRecord) error {
-	if !utf8.Valid(p.line) {
+	if !s.IsUTF8 && !utf8.Valid(p.line) {
 		return p.notUTF8(`write binary data as \xHH`)
 	}
 	if cr := bytes.IndexByte(p.line, '\r'); cr >= 0 {

@@ -24,6 +24,8 @@ type Syntax struct {
 	// Force takes lines that are valid, but don't mean what their writer wants: a line without the separator or with one within its key,
 	// a spreadsheet's quotes, and a record of rpk that has lost bytes.
 	Force bool
+	// IsUTF8 is set if the lines are known to be valid UTF-8. Checking many at once is several times as fast.
+	IsUTF8 bool
 }
 
 // IsPlain reports whether each line is only a value.

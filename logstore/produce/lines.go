@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"unicode/utf8"
 
 	"golang.org/x/sync/errgroup"
 
@@ -160,6 +161,9 @@ func (e *encodedLines) addLines(lines []byte, from, to, cores int) error {
 
 // addRecords adds the records of lines[from:to].
 func (e *encodedLines) addRecords(lines []byte, from, to int) error {
+	if f := e.syntax.Format; f == format.TSV || f == format.JSONL {
+		e.syntax.IsUTF8 = utf8.Valid(lines[from:to])
+	}
 	for from < to {
 		next := from + bytes.IndexByte(lines[from:to], '\n') + 1
 		if err := e.addLine(lines[from:next-1], next); err != nil {

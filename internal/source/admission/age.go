@@ -85,10 +85,12 @@ func (r *Router) refuseExpired(ms int64, partition int) error {
 
 // checkUnit refuses what date +%s prints. A copy keeps the timestamps of its source, whatever they are.
 func (r *Router) checkUnit(ms int64, from format.Origin) error {
-	const leastSeconds, mostSeconds = 1e9, 1e10 // the years 2001 and 2286
-	if ms < leastSeconds || ms >= mostSeconds || from.Partition != nil {
+	if !looksLikeSeconds(ms) || from.Partition != nil {
 		return nil
 	}
 	return refuse("the timestamp %d looks like seconds, and would be %s; write milliseconds since 1970, or %s",
 		ms, timestamp.Date(ms), r.topics.Advice.Force)
 }
+
+// looksLikeSeconds reports whether a number, taken as seconds, is in the years 2001 to 2286.
+func looksLikeSeconds(ms int64) bool { return 1e9 <= ms && ms < 1e10 }

@@ -44,7 +44,7 @@ func (r *Router) checkValueSchema(record *format.ProducerRecord, from format.Ori
 // isJSON reports whether a value begins like an object or an array, or is a string.
 func isJSON(value []byte) bool {
 	const space = " \t\r\n"
-	if len(value) == 0 || !mayBeginJSON[value[0]] {
+	if !mayBeJSON(value) {
 		return false
 	}
 	value = bytes.TrimLeft(bytes.TrimPrefix(value, []byte(usertext.BOM)), space)
@@ -57,6 +57,8 @@ func isJSON(value []byte) bool {
 	}
 	return inner[0] == '"' || inner[0] == '}' || bytes.HasSuffix(value, []byte("]"))
 }
+
+func mayBeJSON(value []byte) bool { return len(value) > 0 && mayBeginJSON[value[0]] }
 
 // mayBeginJSON also has the first byte of a byte order mark.
 var mayBeginJSON = [256]bool{'{': true, '[': true, '"': true, ' ': true, '\t': true, '\r': true, '\n': true, 0xef: true}
@@ -175,6 +177,9 @@ func (k *keySchemas) compare(record *format.ProducerRecord, from format.Origin, 
 
 // keyIDs returns the schema IDs that the keys of some records begin with, as mostIDs does.
 func keyIDs(records []recent.Record) []schema.ID {
+	if !slices.ContainsFunc(records, func(r recent.Record) bool { return idOf(r.Key) != nil }) { // each echo asks
+		return nil
+	}
 	var all []schema.ID
 	for _, k := range keysOf(records) {
 		var id schema.ID
@@ -192,6 +197,9 @@ func keyIDs(records []recent.Record) []schema.ID {
 
 // valueIDs is like keyIDs, for values.
 func valueIDs(records []recent.Record) []schema.ID {
+	if !slices.ContainsFunc(records, func(r recent.Record) bool { return r.ValueID != schema.ID{} }) {
+		return nil
+	}
 	var all []schema.ID
 	for _, r := range slices.Backward(records) {
 		if !r.IsTombstone {
