@@ -24,18 +24,21 @@ func TestContradictingEdits(t *testing.T) {
 	}{
 		{
 			"value", of(encoded(1, "x"), `{"id":1}`),
-			[]string{`{"a":"x"}`, `{ "a": "\u0078" }`}, []string{`{"a":"y"}`, `{"a":1}`, `{"a":"x","b":1}`, `{"b":"x"}`, `{}`, `null`},
+			[]string{`{"a":"x"}`, `{ "a": "\u0078" }`},
+			[]string{`{"a":"y"}`, `{"a":1}`, `{"a":"x","b":1}`, `{"b":"x"}`, `{}`, `null`},
 		},
 		{
 			"value", of([]byte("\x00\x00\x00\x00\x02\xaa\x84\xcc\xde\x8f\xbd\x88\xa2\x22"), `{"id":2}`),
-			[]string{large, rounded}, []string{next, `"x"`},
+			[]string{large, rounded},
+			[]string{next, `"x"`},
 		},
 		{"value", of([]byte("\x00\x00\x00\x00\x03"+`{"b":1.0,"a":2}`), `{"id":3}`), []string{`{"a":2,"b":1}`}, []string{`{"a":3,"b":1}`}},
 		{"value", of([]byte("\x00\x00\x00\x07"), `{"type":"int"}`), []string{"7"}, []string{"8", `"x"`}},
 		{"value", of([]byte("\x11\x22\x10\xf4\x7d\xe9\x81\x15"), `{"type":"long"}`), []string{large, rounded}, []string{next}},
 		{
 			"value", of([]byte(connectValue), `{"type":"connect-json"}`),
-			[]string{connectShown, `{"a":1, "d":"1970-01-02"}`}, []string{`{"a":1}`, "null"},
+			[]string{connectShown, `{"a":1, "d":"1970-01-02"}`},
+			[]string{`{"a":1}`, "null"},
 		},
 		{"value", of([]byte(`{"a": 1}`), `{"type":"json"}`), []string{`{"a":1}`}, []string{`{"a":2}`}},
 		{"value", of([]byte("\xff"), `{"type":"text"}`), []string{`{"base64":"/w=="}`}, []string{`"x"`}},
@@ -43,11 +46,13 @@ func TestContradictingEdits(t *testing.T) {
 		{"value", `{"value":null,"decoded":{"key":null,"value":?}}`, []string{"null"}, []string{`{"a":"x"}`}},
 		{
 			"key", `{"key":"k","value":null,"decoded":{"key":?,"value":null,"keySchema":{"type":"text"}}}`,
-			[]string{`"k"`}, []string{`"l"`, "null"},
+			[]string{`"k"`},
+			[]string{`"l"`, "null"},
 		},
 		{
 			"key", `{"key":"7","value":{"key":7,"a":1},"decoded":{"key":?,"value":{"key":7,"a":1},"keySchema":{"type":"json"}}}`,
-			[]string{"7"}, []string{"8"},
+			[]string{"7"},
+			[]string{"8"},
 		},
 		{"key", `{"key":null,"value":null,"decoded":{"key":?,"value":null}}`, []string{"null"}, []string{`"k"`}},
 	} {
