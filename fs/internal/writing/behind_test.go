@@ -251,7 +251,13 @@ type topicOfSize struct {
 }
 
 func (t topicOfSize) Refused() *partition.RefusedLine { return nil }
-func (t topicOfSize) Partitions() []source.Partition  { return make([]source.Partition, t.size) }
+func (t topicOfSize) Partitions() []source.Partition {
+	return slices.Repeat([]source.Partition{anyPartition{}}, t.size)
+}
+
+type anyPartition struct{ source.Partition }
+
+func (anyPartition) ID() uint32 { return 1 }
 
 // TestWriteBehindWindow counts the chunks that are sent while the cluster answers none.
 func TestWriteBehindWindow(t *testing.T) {

@@ -10,5 +10,5 @@
 //	sizes.go      the sizes that writers are shown
 //	twins.go      a process that opens a file twice
 //	writers.go    programs that have just written, and now set attributes
-//	warnings.go   records that don't fit their topic
+//	router.go     records that don't fit their topic
 package writing

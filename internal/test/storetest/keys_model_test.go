@@ -12,7 +12,6 @@ import (
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
-	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
@@ -35,7 +34,9 @@ func TestKeysAgainstModel(t *testing.T) {
 				key := fmt.Sprint(random.IntN(900))
 				if random.IntN(4) > 0 {
 					want[key] = fmt.Sprint(round, i)
-					if err := produce.Produce(t.Context(), log, format.ProducerRecord{Timestamp: -1, Key: []byte(key), Value: []byte(want[key])}); err != nil {
+					w := produce.NewValueWriter(log, []byte(key))
+					w.Begin([]byte(want[key]))
+					if err := w.Flush(); err != nil {
 						t.Fatal(err)
 					}
 					continue
