@@ -36,7 +36,7 @@ type Options struct {
 	AnyCodec bool
 	// FormatIsDefault is set if the user hasn't chosen the format Values. Whole records, indented JSON and UTF-16 are then refused.
 	FormatIsDefault bool
-	// Warn gets one warning of each kind, and BadLine the first bad lines of a dry run. Run calls them from another
+	// Warn gets the warnings, and BadLine the first bad lines of a dry run. Run calls them from another
 	// goroutine, one at a time. They must not be nil.
 	Warn    func(message string)
 	BadLine func(error)

@@ -74,8 +74,8 @@ func (r *Router) checkKeySchema(record *format.ProducerRecord, from format.Origi
 	switch {
 	case record.Key == nil || r.hasPlainKeys.Load() || isNumber(record.Key):
 		return nil
-	case record.Value == nil:
-		return r.checkTombstoneKey(record, from)
+	case record.Value == nil && from.Partition == nil: // a copied tombstone has the bytes of its key, whatever their schema
+		return r.checkTombstoneKey(record)
 	case r.takesPlainKeys.Load() || idOf(record.Key) != nil || hasIDInHeader(record, schema.KeyHeader, "key"):
 		return nil
 	}
@@ -130,7 +130,7 @@ func (r *Router) readForSubject(subject string) ([]recent.Record, error) {
 }
 
 // checkTombstoneKey refuses a key that no record of the topic can have, as far as the newest ones show.
-func (r *Router) checkTombstoneKey(record *format.ProducerRecord, from format.Origin) error {
+func (r *Router) checkTombstoneKey(record *format.ProducerRecord) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.keySchemas == nil {
@@ -140,7 +140,7 @@ func (r *Router) checkTombstoneKey(record *format.ProducerRecord, from format.Or
 		}
 		r.keySchemas = &keySchemas{ids: keyIDs(records), areInHeaders: slices.ContainsFunc(records, hasKeyHeader)}
 	}
-	problem := r.keySchemas.compare(record, from, r.topics.Advice)
+	problem := r.keySchemas.compare(record, r.topics.Advice)
 	if problem != "" {
 		r.keySchemas = nil // the topic may change before the next try
 		return refuse("%s: the newest keys of %s %s; to store it as it is, %s", missesKey, r.w.Topic, problem, r.topics.Advice.Force)
@@ -158,17 +158,17 @@ type keySchemas struct {
 }
 
 // compare says how the key of a record differs, or returns "".
-func (k *keySchemas) compare(record *format.ProducerRecord, from format.Origin, advice Advice) string {
+func (k *keySchemas) compare(record *format.ProducerRecord, advice Advice) string {
 	ours := idOf(record.Key)
 	switch {
 	case hasIDInHeader(record, schema.KeyHeader, "key"):
-	case k.ids == nil && k.areInHeaders && from.Partition == nil: // a copied key has the right bytes without the header
+	case k.ids == nil && k.areInHeaders:
 		return "are encoded, with their schema ID in the header " + schema.KeyHeader + ", which this record lacks; " +
 			"take its key and headers from klogfs cat --json"
 	case k.ids == nil:
 	case ours == nil:
 		return fmt.Sprintf("have the schema ID %s, but this key has none, and so other bytes; to encode it, %s", k.ids[0], advice.EncodeKeys)
-	case !slices.Contains(k.ids, ours.Parse()) && from.Partition == nil: // a copied key may have an earlier schema
+	case !slices.Contains(k.ids, ours.Parse()):
 		return fmt.Sprintf("have the schema ID %s, but this key has the ID %s, and so other bytes; "+
 			"to encode it, use klogfs produce --key-schema %[1]s", k.ids[0], ours.Parse())
 	}
