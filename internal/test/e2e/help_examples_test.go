@@ -31,7 +31,7 @@ klogfs mount --create --daemon -c offsets.topic.num.partitions=1 data mnt
 klogfs topic create mnt --topic orders --partitions 3
 klogfs topic create mnt --topic logs
 klogfs topic create mnt --topic state --config cleanup.policy=compact
-for p in 0 1 2; do sed "s/^/c$p:/" orders.jsonl | klogfs produce -K : -p $p mnt orders; done
+for key in c0 c2 c1; do sed "s/^/$key:/" orders.jsonl | klogfs produce -K : mnt orders; done  # one for each partition
 printf '%s\n' 'started' 'ERROR: an error' | klogfs produce mnt logs
 printf '%s\n' c1:old c1:new | klogfs produce -K : mnt state
 klogfs groups mnt --reset-offsets --group billing --topic orders --to-offset 1 --execute
