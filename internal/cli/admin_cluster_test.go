@@ -52,6 +52,9 @@ func (f limpingCluster) serve(c net.Conn) {
 			return
 		}
 		req := kmsg.RequestForKey(in.Int16())
+		if req == nil { // the client of another test, whose server had this port before
+			return
+		}
 		req.SetVersion(in.Int16())
 		out := kbin.AppendInt32(nil, in.Int32())
 		in.NullableString()

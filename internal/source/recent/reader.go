@@ -114,11 +114,7 @@ func (r *Reader) find(ctx context.Context, name string, since time.Time, q searc
 		return t.result(q)
 	}
 	begun := time.Now()
-	limit := timelimit.Of(shortWait)
-	if !since.IsZero() {
-		limit = max(limit, r.source.Info().Timeout)
-	}
-	found, err := r.readWithin(ctx, limit, name, q)
+	found, err := r.readWithin(ctx, !since.IsZero(), name, q)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -145,9 +141,16 @@ func (r *Reader) topic(end topicEnd) *topic {
 	return t
 }
 
-// readWithin searches a topic, with a time limit.
-func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name string, q search) (sample, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// readWithin searches a topic, with a time limit. If the answer is needed, that is the source's timeout, which leaves out the
+// waits for a quota.
+func (r *Reader) readWithin(ctx context.Context, isNeeded bool, name string, q search) (sample, error) {
+	limit := timelimit.Of(shortWait)
+	withTimeout := context.WithTimeout
+	if isNeeded {
+		limit = max(limit, r.source.Info().Timeout)
+		withTimeout = timelimit.WithTimeout
+	}
+	ctx, cancel := withTimeout(ctx, limit)
 	defer cancel()
 	found, err := q.read(ctx, r, name)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
