@@ -155,8 +155,8 @@ func TestKeysOfPartialTopic(t *testing.T) {
 	}
 }
 
-// TestKeyInSeveralPartitions checks that a key is first looked up in the partition of its hash, and that it is deleted in all
-// partitions. If the partition of its hash doesn't have the key, the first one that has it counts.
+// TestKeyInSeveralPartitions checks that a key has the value with the latest timestamp, or among those the one in the partition of
+// its hash. It is deleted in all partitions.
 func TestKeyInSeveralPartitions(t *testing.T) {
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: memdisk.New()})
 	if err := s.CreateTopic("t", 3, map[string]string{"cleanup.policy": "compact"}); err != nil {
@@ -164,16 +164,18 @@ func TestKeyInSeveralPartitions(t *testing.T) {
 	}
 	log, key := teststore.TopicLog(t, s, "t"), []byte("k")
 	home := produce.PartitionForKey(key, 3)
-	for _, n := range []int{(home + 1) % 3, (home + 2) % 3, home} {
-		value := fmt.Sprint("in ", n)
-		if _, err := log.Partitions()[n].Append(format.ProducerRecord{Timestamp: -1, Key: key, Value: []byte(value)}); err != nil {
+	second, third := (home+1)%3, (home+2)%3
+	for _, step := range []struct {
+		partition int
+		timestamp int64
+		shown     int
+	}{{second, 20, second}, {third, 30, third}, {home, 10, third}, {home, 30, home}, {second, 40, second}} {
+		record := format.ProducerRecord{Timestamp: step.timestamp, Key: key, Value: fmt.Append(nil, "in ", step.partition)}
+		if _, err := log.Partitions()[step.partition].Append(record); err != nil {
 			t.Fatal(err)
 		}
-		if n != home {
-			value = fmt.Sprint("in ", min((home+1)%3, n)) // the first one with the key
-		}
-		if got := teststore.ListKeys(t, log); len(got) != 1 || got["k"] != value {
-			t.Errorf("%v, want %q", got, value)
+		if got := teststore.ListKeys(t, log); len(got) != 1 || got["k"] != fmt.Sprint("in ", step.shown) {
+			t.Errorf("after %+v: got %v", step, got)
 		}
 	}
 	if err := log.DeleteKey(key); err != nil {
