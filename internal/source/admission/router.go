@@ -75,7 +75,8 @@ type Writer struct {
 	HasSubject func(subject string) (bool, error)
 	// Await calls a function with a context that ends if the writer is interrupted.
 	Await func(read func(context.Context) error) error
-	// Note tells of a choice, and Warn of a doubt that klogfs can't resolve. Two goroutines never call them at once.
+	// Note reports which partitioner the router has adopted. Warn reports keys that are in other partitions than the
+	// partitioner chooses. The router calls only one of these functions at a time.
 	Note, Warn func(message, detail string)
 }
 
@@ -121,7 +122,7 @@ func (r *Router) Inspect(s *format.Syntax, partitions int, sample iter.Seq2[int,
 
 // Route implements format.Router.
 func (r *Router) Route(record *format.ProducerRecord, from format.Origin, partitions, keyless int) (int, error) {
-	if r.isUsual(record) { // a shortcut, which saves a twentieth of the time for TSV
+	if r.isUsual(record) { // most records need none of the checks below
 		if p := r.chosen.Load(); p != nil && r.pinned.Load() == nil {
 			return p.Partition(record.Key, partitions, keyless), nil
 		}
