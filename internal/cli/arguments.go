@@ -225,7 +225,16 @@ func (l commandLine) flagsFirst() ([]string, error) {
 		given.name = l.find(given.name).name // the library refuses two names of one flag
 		words = append(words, given.String())
 	}
-	return slices.Concat(words, []string{"--"}, l.arguments), nil
+	arguments := l.arguments
+	if l.command.Name == "consume" { // its command must not be taken for a source or for topics
+		arguments = arguments[:len(arguments)-len(l.afterDashes())]
+	}
+	return slices.Concat(words, []string{"--"}, arguments), nil
+}
+
+// afterDashes returns the arguments after the word --.
+func (l commandLine) afterDashes() []string {
+	return l.arguments[max(0, len(l.arguments)-l.afterFlags):]
 }
 
 var wholeNumber = lazy.Regexp(`^[-+]?\d+$`)

@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
+	"klogfs/internal/source/open"
 )
 
 func catCommand() *cli.Command {
@@ -26,9 +27,9 @@ func catCommand() *cli.Command {
 		ArgsUsage: "SOURCE [TOPIC|GLOB]...",
 		Description: `  klogfs cat kafka://broker:9092 orders
   klogfs cat --since -1h --grep tea --json /var/lib/kafka/data 'order*'
-  klogfs cat --follow --group shipper --commit --where '.value.qty > 1' /mnt/log orders
+  klogfs cat --follow --group shipper --commit --where '.value.qty > 1' /mnt/log orders >> large.jsonl
 
-Reads all partitions of the topics. Only --commit changes anything. SOURCE is kafka://HOST:PORT, a mount point, log directories or
+Reads all partitions of the topics. Only commits change anything. SOURCE is kafka://HOST:PORT, a mount point, log directories or
 s3://BUCKET/PREFIX. A TIME looks like 14:00, 2026-12-17T14:00, 15m or today, and is local unless it has a zone. A REGEXP is
 as for grep -E.`,
 		OnUsageError: usageError,
@@ -49,18 +50,36 @@ as for grep -E.`,
 func catRangeFlags() []cli.Flag {
 	return group("Select",
 		topicsFlag("read"),
-		&cli.GenericFlag{Name: "partition", Aliases: []string{"p"}, Value: &verbatim{}, Usage: "read only the partitions in `LIST`, such as 0,2 or 0-3"},
+		partitionsFlag(),
 		&cli.StringFlag{Name: "since", Usage: "select records at or after `TIME`"},
 		&cli.StringFlag{Name: "until", Usage: "select records before `TIME`"},
 		&cli.StringFlag{Name: "offset", Aliases: []string{"o"}, Usage: "start at `OFFSET`: 100, -10, 100..200, beginning or end"},
 		&cli.StringFlag{Name: "group", Usage: "start at the offsets of `GROUP`"},
-		boolFlag("commit", "commit for --group what the output's reader has got"),
+		boolFlag("commit", "commit for --group what is in the output's file or terminal"),
+		boolFlag("commit-on-read", "like --commit, and also what a reader takes from a pipe"),
+		forceGroupFlag(),
 		boolFlag("from-beginning", "start at the first offset, which is the default"),
 		boolFlag("latest", "select the newest record of each key, but no tombstone"),
 		&cli.Int64Flag{Name: "tail", DefaultText: "all", Usage: "print only the last `N` selected records"},
-		&cli.Int64Flag{Name: "max-messages", Aliases: []string{"n", "m"}, DefaultText: "all", Usage: "exit after `N` selected records"},
-		boolFlag("follow", "wait for new records, partitions and topics", "f"),
+		limitFlag(),
+		followTopicsFlag(),
 	)
+}
+
+func partitionsFlag() cli.Flag {
+	return &cli.GenericFlag{Name: "partition", Aliases: []string{"p"}, Value: &verbatim{}, Usage: "read only the partitions in `LIST`, such as 0,2 or 0-3"}
+}
+
+func limitFlag() cli.Flag {
+	return &cli.Int64Flag{Name: "max-messages", Aliases: []string{"n", "m"}, DefaultText: "all", Usage: "exit after `N` selected records"}
+}
+
+func followTopicsFlag() cli.Flag {
+	return boolFlag("follow", "wait for new records, partitions and topics", "f")
+}
+
+func printfFlag() cli.Flag {
+	return &cli.StringFlag{Name: "printf", Usage: "print `FORMAT` for each record, as kcat -f does: '%k %s\\n'"}
 }
 
 func catMatchFlags() []cli.Flag {
@@ -82,7 +101,7 @@ func catOutputFlags() []cli.Flag {
 	return group("Output",
 		formatFlag(),
 		jsonlFlag(),
-		&cli.StringFlag{Name: "printf", Usage: "print `FORMAT` for each record, as kcat -f does: '%k %s\\n'"},
+		printfFlag(),
 		boolFlag("count", "print only the number of selected records", "c"),
 		&cli.StringFlag{Name: "color", Value: "auto", Usage: "`WHEN`: highlight matches: always, never, or auto on a terminal"},
 		&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "`WHEN`: begin lines with time, partition and offset: always, never, or auto on a terminal"},
@@ -115,10 +134,9 @@ func cat(c *cli.Context) (found int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	// A search has little live data, so the garbage collector would run all the time. This ballast makes it run less often,
-	// and takes no memory, because its pages are never touched. A merge of many partitions has much, and must not double that.
-	defer runtime.KeepAlive(make([]byte, 48<<20))
-	daemon.CollectSooner()
+	if err := checkCommitOutput(c); err != nil {
+		return 0, err
+	}
 	out := newCatOutput(c)
 	err = out.watch(c.Context, opts.Follow, func(ctx context.Context) (err error) {
 		found, err = runSearch(ctx, c, opts, out)
@@ -140,6 +158,10 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		return 0, err
 	}
 	opts.Topics = topics
+	// A search has little live data, so the garbage collector would run all the time. This ballast makes it run less often,
+	// and takes no memory, because its pages are never touched. A merge of many partitions has much, and must not double that.
+	defer runtime.KeepAlive(make([]byte, 48<<20))
+	daemon.CollectSooner()
 	store, err := readOptions(c)
 	if err != nil {
 		return 0, err
@@ -157,20 +179,27 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	}
 	store.Topics = topicsToOpen(c, topics)
 	store.ReadsOnce = !opts.Follow
-	store.StopsAtOpen = opts.Follow || c.Bool("commit")
+	store.StopsAtOpen = opts.Follow || commits(c)
 	reading := source.Options{
 		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,
 		OnQuota: out.stderr.warnOfQuota,
 	}
 	err = withCatSource(c, from, reading, func(in source.Source) (err error) {
-		found, err = searchSource(ctx, c, in, schemas, opts, out)
+		found, err = searchSource(ctx, c, openSearch{from, in, schemas}, opts, out)
 		return err
 	})
 	return found, explainUnknownTopic(err, from)
 }
 
-func searchSource(ctx context.Context, c *cli.Context, in source.Source, schemas *registry.Registry, opts search.Options, out *catOutput,
-) (found int64, err error) {
+// openSearch is what a search reads.
+type openSearch struct {
+	from    open.Address
+	in      source.Source
+	schemas *registry.Registry
+}
+
+func searchSource(ctx context.Context, c *cli.Context, o openSearch, opts search.Options, out *catOutput) (found int64, err error) {
+	in, schemas := o.in, o.schemas
 	if err := startAtGroup(c, in, &opts); err != nil {
 		return 0, err
 	}
@@ -192,8 +221,8 @@ func searchSource(ctx context.Context, c *cli.Context, in source.Source, schemas
 		found, err = s.Run(ctx)
 		return err
 	}
-	if c.Bool("commit") {
-		err = runCommitting(ctx, in, opts, out, run)
+	if commits(c) {
+		err = runCommitting(ctx, c, o, opts, out, run)
 	} else {
 		err = run(ctx, out)
 	}

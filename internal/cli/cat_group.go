@@ -42,7 +42,7 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	offsets, err := source.CommittedOffsets(c.Context, s, name)
 	warnOfDamagedCommits(c, s)
 	switch isNew := errors.Is(err, logstore.ErrUnknownGroup); {
-	case isNew && !c.Bool("commit"):
+	case isNew && !commits(c):
 		return unknownGroup(c, s, name)
 	case isNew && len(opts.Topics) == 0:
 		return usage("TOPIC is missing: group %q is new, so it has no topics yet", name)

@@ -51,7 +51,7 @@ func catOptions(c *cli.Context) (opts search.Options, err error) {
 		opts.Printer = nil
 	}
 	const leastBuffer, mostBuffer = 1 << 20, 1 << 40
-	buffer, err := humanize.ParseBytes(c.String("buffer-size"))
+	buffer, err := humanize.ParseBytes(cmp.Or(c.String("buffer-size"), humanize.IBytes(search.DefaultMemory)))
 	switch opts.Memory = int64(min(buffer, mostBuffer)); {
 	case err != nil || buffer < leastBuffer:
 		return opts, usage("--buffer-size %q must be a size of at least 1MiB, such as 2GiB", c.String("buffer-size"))
@@ -136,6 +136,9 @@ func parsePrintf(c *cli.Context, f logstore.Format) (*search.Template, error) {
 }
 
 func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error) {
+	if isConsume(c) { // its lines are for a program
+		return new(search.Printer), nil
+	}
 	when := func(flag string, auto bool) bool {
 		value := c.String(flag)
 		if value != "auto" && value != "always" && value != "never" {
@@ -164,11 +167,11 @@ func catArguments(c *cli.Context) (open.Address, source.Topics, error) {
 	from, arguments, err := parseSource(c)
 	topics := slices.Concat(source.Topics(arguments), flagged)
 	if inside, ok := errors.AsType[*open.NotRootError](err); ok {
-		err = fmt.Errorf("%w: try klogfs cat %s %s", err, usertext.ShellPath(inside.Point), usertext.ShellWord(cmp.Or(inside.Topic, "*")))
+		err = fmt.Errorf("%w: try klogfs %s %s %s", err, c.Command.Name, usertext.ShellPath(inside.Point), usertext.ShellWord(cmp.Or(inside.Topic, "*")))
 	}
 	switch invalid := topics.Validate(); {
 	case slices.ContainsFunc(topics, open.IsCluster):
-		err = usage("the cluster must come first: klogfs cat kafka://HOST:PORT TOPIC")
+		err = usage("the cluster must come first: klogfs %s kafka://HOST:PORT TOPIC", c.Command.Name)
 	case err != nil:
 	case len(topics) == 0 && !c.IsSet("group"):
 		err = usage("TOPIC is missing: give a name, or '*' for all topics")

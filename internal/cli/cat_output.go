@@ -18,6 +18,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/daemon"
 	"klogfs/internal/search"
 )
 
@@ -28,6 +29,8 @@ type catOutput struct {
 	terminal bool
 	// piped is set if another program reads the lines.
 	piped bool
+	// worker is nil unless a command gets the lines.
+	worker *daemon.Worker
 	// search is nil until the source is open.
 	search         atomic.Pointer[search.Search]
 	hasReportedEIO atomic.Bool

@@ -39,7 +39,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		ErrWriter: stderr,
 		Commands: slices.Concat(
 			commandGroup("Topics as files", mountCommand(), umountCommand(), followCommand()),
-			commandGroup("Look into Kafka", catCommand(), produceCommand(), topCommand()),
+			commandGroup("Look into Kafka", catCommand(), consumeCommand(), produceCommand(), topCommand()),
 			commandGroup("Back it up", mirrorCommand(), checkCommand(), historyCommand(), restoreCommand()),
 			commandGroup("Stand in for it", serveCommand(), healthCommand()),
 			commandGroup("Administer", topicCommand(), groupsCommand(), deleteRecordsCommand(), logDirsCommand()),
@@ -192,6 +192,7 @@ var exitStatuses = map[string]exitStatus{
 	"":         append(withDamage("damaged data was found"), "a backup is old, incomplete or differs"),
 	"cat":      {0: "a record was found", exitNothingFound: "no record was found", exitTrouble: "an error occurred"},
 	"check":    append(withDamage("there is damage"), "the backup is incomplete, older than --max-age, or differs from --against"),
+	"consume":  {0: "success", exitFailed: "the command or klogfs failed, or unread records were deleted", exitUsage: usualStatus[exitUsage]},
 	"dump-log": withDamage("there is damage"),
 	"mirror":   append(slices.Clip(usualStatus), "", "--once has caught up, but the cluster had deleted records before they were copied"),
 	"recover":  withDamage("records that were already synced to disk are damaged or lost"),

@@ -26,6 +26,7 @@ var manualPages = map[string]string{
 	"mount":      "docs/sources.md",
 	"umount":     "docs/service.md",
 	"cat":        "docs/search.md",
+	"consume":    "docs/search.md",
 	"top":        "docs/monitoring.md",
 	"serve":      "docs/applications.md",
 	"health":     "docs/container.md",

@@ -156,6 +156,7 @@ var environment = []used{
 	{"mount cat", "GOMEMLIMIT", "The memory limit of the garbage collector. By default it follows from --decode-memory."},
 	{"cat", "NO_COLOR", "If it is not empty, matches are not highlighted, unless --color=always is given."},
 	{"mount mirror serve", "NOTIFY_SOCKET", "The socket on which klogfs tells systemd that it is ready. See sd_notify(3)."},
+	{"consume", "KLOGFS_BATCH", "Set for the command: a name for a file, with the topic, its ID, the partition and the committed offset."},
 	{"serve", "KLOGFS_LISTEN, KLOGFS_TOPIC, ...", "The value of a flag that is not given. Commas separate several values."},
 	{"serve", "TMPDIR", "The directory for the store of --temporary. The default is /tmp."},
 	{"man", "SOURCE_DATE_EPOCH", "The date of the pages, in seconds since 1970. The default is today."},

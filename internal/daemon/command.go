@@ -110,11 +110,7 @@ func (c *Command) Run(variables []string, log *slog.Logger) error {
 	if !started {
 		return err
 	}
-	release, err := system.Tether(c.cmd.Process.Pid, c.job.ownGroup)
-	if err != nil {
-		log.Warn("if klogfs is killed, the children of the command will go on", slog.Any("cause", err))
-	}
-	defer release()
+	defer tether(c.cmd.Process.Pid, c.job.ownGroup, log)()
 	err = c.cmd.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,6 +121,15 @@ func (c *Command) Run(variables []string, log *slog.Logger) error {
 	return err
 }
 
+// tether is like system.Tether, and logs its error.
+func tether(pid int, ownGroup bool, log *slog.Logger) (release func()) {
+	release, err := system.Tether(pid, ownGroup)
+	if err != nil && !errors.Is(err, syscall.ESRCH) {
+		log.Warn("if klogfs is killed, the children of the command will go on", slog.Any("cause", err))
+	}
+	return release
+}
+
 func (c *Command) start(variables []string) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,6 +138,10 @@ func (c *Command) start(variables []string) (bool, error) {
 	}
 	c.cmd.Env = append(os.Environ(), variables...)
 	c.cmd.SysProcAttr = system.ChildAttributes(c.job.ownGroup)
+	if c.job.ownSession {
+		c.cmd.SysProcAttr.Setpgid = false // a new session has a new group
+		c.cmd.SysProcAttr.Setsid = true
+	}
 	err := c.cmd.Start()
 	if errors.Is(err, os.ErrNotExist) { // FindCommand has found the file itself
 		const advice = ": its interpreter is missing: check the line with #!, which must not end with CRLF"

@@ -15,6 +15,8 @@ import (
 // directly. Elsewhere it has a group of its own, and a signal for this process's group reaches it only by being passed on.
 type job struct {
 	ownGroup bool
+	// ownSession also takes the terminal from the command. It needs ownGroup.
+	ownSession bool
 	// terminal is a descriptor of the controlling terminal, unless ownGroup is set.
 	terminal int
 }

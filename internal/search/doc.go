@@ -11,6 +11,7 @@
 //	template.go formats them as kcat does; template_parse.go parses such a format
 //	offsets.go  finds where each partition starts and ends; partitions.go selects the partitions
 //	group.go    starts them at the offsets of a consumer group; tracker.go tells package commit what the group has read
+//	batches.go  prints one partition at a time, for klogfs consume
 //	ranges.go   merges given offsets, for the files of package topictext
 //	walk.go     reads a partition before the output begins, for latest.go and tail.go
 //	latest.go   finds the newest record of each key; latest_table.go has the keys, and offset_set.go the result;

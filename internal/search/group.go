@@ -19,6 +19,8 @@ type Group struct {
 	IsOfBroker bool
 	// Tracker is nil unless the group commits. It can't be combined with times, Latest or Tail, and needs a Printer.
 	Tracker Tracker
+	// Batches may be nil. It needs a Tracker, whose Track is then only for truncated logs.
+	Batches *Batches
 }
 
 // Topics returns the topics for which the group has offsets.

@@ -242,7 +242,9 @@ func (j *job) addToRuns(timestamp, records, next int64) {
 }
 
 // joinsRecords reports whether a run may have several records. The output ends, and a group commits, only between two runs.
-func (s *Search) joinsRecords() bool { return s.opts.Limit == 0 && s.tracker() == nil }
+func (s *Search) joinsRecords() bool {
+	return s.opts.Limit == 0 && (s.tracker() == nil || s.batches() != nil)
+}
 
 // mayAddLine reports whether the job may have a new line, if its text grows by some more bytes.
 func (j *job) mayAddLine(more int) bool { return j.hasRoom(more) || j.isTurn && len(j.runs) == 0 }

@@ -58,8 +58,12 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	}
 	for waiting.init(); len(waiting) > 0; {
 		hasPrinted, err := s.printRuns(heads, waiting)
-		if err != nil || s.isComplete() {
+		if err != nil {
 			return err
+		}
+		if s.isComplete() {
+			s.reportPassed(heads)
+			return nil
 		}
 		h := &heads[waiting[0].stream]
 		if !hasPrinted {
@@ -75,6 +79,23 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 		}
 	}
 	return nil
+}
+
+// reportPassed reports the notes of the jobs within which the output has ended. A group commits their first lines, and would
+// otherwise pass deleted or damaged records in silence.
+func (s *Search) reportPassed(heads []head) {
+	for i := range heads {
+		if h := &heads[i]; s.tracker() != nil && h.job != nil {
+			h.reportNotes()
+		}
+	}
+}
+
+func (h *head) reportNotes() {
+	for _, err := range h.job.notes {
+		h.s.report(h.s.at, err)
+	}
+	h.job.notes = nil
 }
 
 // freeJobs lets the next merge use the memory of one that has ended early.
@@ -231,9 +252,7 @@ func (h *head) nextJob(ctx context.Context) {
 
 // endLines is called when all lines of the job are printed.
 func (h *head) endLines() error {
-	for _, err := range h.job.notes {
-		h.s.report(h.s.at, err)
-	}
+	h.reportNotes()
 	h.s.at.next, h.later, h.text = h.job.next, nil, nil
 	h.job.free()
 	if h.s.opts.Limit > 0 { // the output may end before the next record of this partition

@@ -93,7 +93,7 @@ func (s *Search) round(ctx context.Context, parts []source.State) error {
 // printRound prints the selected records of the spans, whose positions are known.
 func (s *Search) printRound(ctx context.Context, parts []source.State, spans []span) error {
 	if s.tracker() != nil {
-		return s.printTracked(ctx, parts, withoutEmpty(spans))
+		return s.printTracked(ctx, parts, spans)
 	}
 	if s.opts.Latest {
 		spans = slices.DeleteFunc(spans, func(r span) bool { return r.End == unknown })
@@ -285,6 +285,7 @@ func (s *Search) report(at *position, err error) {
 }
 
 func (s *Search) notify(err error) {
+	s.hasMissed = s.hasMissed || errors.Is(err, errMissed)
 	_ = s.out.flush() // keeps the order on a terminal; Run returns the error
 	s.opts.Report(err)
 }

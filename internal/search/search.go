@@ -59,7 +59,8 @@ type Options struct {
 	Report func(error)
 }
 
-// ErrIncomplete is returned if some partitions weren't searched to their end. The reasons were reported.
+// ErrIncomplete is returned if some partitions weren't searched to their end, or if a group that commits has missed
+// records. The reasons were reported.
 var ErrIncomplete = errors.New("some records can't be read")
 
 // Search is a search that can be run once.
@@ -91,6 +92,10 @@ type Search struct {
 	positions  map[positionKey]*position
 	found      int64
 	incomplete bool
+	// hasMissed is set if records were deleted before a group that commits has read them.
+	hasMissed bool
+	// isFull ends the output of a batch. hasBacklog is set if the last round has left records for later batches.
+	isFull, hasBacklog bool
 	// due and sum are for printDue. Without sum, the compiler would drop the reads that load the lines.
 	due []dueLines
 	sum byte
@@ -143,7 +148,8 @@ func (s *Search) Run(ctx context.Context) (found int64, err error) {
 	err = s.run(ctx)
 	s.reportOutcome()
 	s.reportLatest()
-	if err = cmp.Or(s.out.flush(), err); err == nil && s.incomplete {
+	err = cmp.Or(s.out.flush(), err)
+	if err == nil && (s.incomplete || s.hasMissed && !s.opts.Follow) {
 		err = ErrIncomplete
 	}
 	if s.isComplete() {
@@ -152,7 +158,7 @@ func (s *Search) Run(ctx context.Context) (found int64, err error) {
 	return s.found, err
 }
 
-func (s *Search) isComplete() bool { return s.reachesLimit(s.found) }
+func (s *Search) isComplete() bool { return s.isFull || s.reachesLimit(s.found) }
 
 func (s *Search) reachesLimit(records int64) bool { return s.opts.Limit > 0 && records >= s.opts.Limit }
 
@@ -170,6 +176,9 @@ func (s *Search) run(ctx context.Context) error {
 		s.isFirstRound = false
 		s.reportFailures(10) // Ctrl-C leaves no time for a report
 		s.progress.following.Store(true)
+		if s.hasBacklog {
+			pause = 0
+		}
 		if err = cmp.Or(s.out.flush(), timelimit.Sleep(ctx, pause)); err == nil {
 			begun := time.Now()
 			parts, err = s.lookAgain(ctx)

@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"klogfs/internal/source"
@@ -29,6 +30,10 @@ func (s *Search) printTracked(ctx context.Context, parts []source.State, spans [
 	if err := s.track(ctx, parts); err != nil {
 		return err
 	}
+	if s.batches() != nil {
+		return s.printBatches(ctx, spans)
+	}
+	spans = withoutEmpty(spans)
 	s.put = func(index int, lines []byte, next int64) error {
 		spans[index].at.advance(len(lines), next)
 		return s.out.write(lines)
@@ -87,5 +92,7 @@ func (s *Search) deletedError(tp logstore.TopicPartition, first, last int64) err
 
 // missed tells how many records a group will never read. Some of the offsets may have had none.
 func (g *Group) missed(offsets int64) error {
-	return fmt.Errorf("group %q has missed up to %d records, which were deleted before it read them", g.Name, offsets)
+	return fmt.Errorf("group %q has missed up to %d records, %w", g.Name, offsets, errMissed)
 }
+
+var errMissed = errors.New("which were deleted before it read them")

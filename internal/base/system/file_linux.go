@@ -171,3 +171,16 @@ func Evict(fd int, off, n int64) {
 func StartWriteback(fd int) {
 	_ = unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE)
 }
+
+// CreateInMemory creates a private file without a name, which is gone with its last descriptor. The label tells its purpose.
+func CreateInMemory(label string) (*os.File, error) {
+	fd, err := unix.MemfdCreate(label, unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, err
+	}
+	file := os.NewFile(uintptr(fd), label)
+	if err := file.Chmod(0o600); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}

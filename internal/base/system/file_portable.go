@@ -62,3 +62,6 @@ func Evict(_ int, _, _ int64) {}
 
 // StartWriteback does nothing, so the next sync writes everything.
 func StartWriteback(int) {}
+
+// CreateInMemory creates a private file without a name in the temporary directory, because POSIX has none in memory.
+func CreateInMemory(label string) (*os.File, error) { return CreateUnlinked("", label) }

@@ -2,6 +2,7 @@ package system
 
 import (
 	"errors"
+	"os"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -37,4 +38,16 @@ func IsReaderGone(fd int) bool {
 func AwaitWritable(fd int, wait time.Duration) bool {
 	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, int(wait.Milliseconds()))
 	return n > 0 || err != nil && !errors.Is(err, unix.EINTR)
+}
+
+// WasClosed reports whether a standard descriptor was closed when the process started. Go's runtime then opens /dev/null in its
+// place, for reading and writing. A shell's > /dev/null only writes.
+func WasClosed(file *os.File) bool {
+	flags, err := unix.FcntlInt(file.Fd(), unix.F_GETFL, 0)
+	if err != nil || flags&unix.O_ACCMODE != unix.O_RDWR {
+		return err != nil
+	}
+	info, err := file.Stat()
+	null, nullErr := os.Stat(os.DevNull)
+	return err == nil && nullErr == nil && os.SameFile(info, null)
 }

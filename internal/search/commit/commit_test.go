@@ -29,7 +29,7 @@ type site struct {
 	commits  atomic.Int32
 	timeOuts atomic.Int32
 	reports  fixture.Buffer
-	// pipe has the output, and ended gets the result of Run.
+	// pipe has the output, and ended gets the result of Print.
 	pipe   *os.File
 	ended  chan error
 	signal context.CancelFunc
@@ -65,7 +65,8 @@ func start(t *testing.T, follows bool) *site {
 	go func() {
 		defer close(s.ended)
 		defer out.Close()
-		s.ended <- Run(ctx, Options{Groups: s, Group: group, Out: out, File: out, Follows: follows, Report: report}, func(ctx context.Context, to io.Writer) error {
+		commits := Options{Groups: s, Group: group, Follows: follows, Report: report}
+		s.ended <- Print(ctx, commits, Output{Writer: out, File: out}, func(ctx context.Context, to io.Writer) error {
 			_, err := search.New(s, opts, to).Run(ctx)
 			return err
 		})
@@ -153,7 +154,7 @@ func TestRenewal(t *testing.T) {
 	store := teststore.Open(t, t.TempDir(), logstore.Options{})
 	teststore.NewTopic(t, store, "t", nil)
 	s := &site{Store: local.New(store)}
-	c := &committer{Options: Options{Groups: s, Group: &search.Group{Name: "g"}}, output: &output{mode: os.ModeSocket}, committed: offsets{}}
+	c := printer{newCommitter(Options{Groups: s, Group: &search.Group{Name: "g"}}), &output{mode: os.ModeSocket}}
 	if err := c.Start(t.Context(), offsets{tp: 0}); err != nil {
 		t.Fatal(err)
 	}
@@ -179,7 +180,7 @@ func TestSyncFails(t *testing.T) {
 	s := &site{Store: local.New(store), t: t}
 	group := &search.Group{Name: "g"}
 	opts := search.Options{Topics: source.Topics{"t"}, Group: group, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{}}
-	err = Run(t.Context(), Options{Groups: s, Group: group, Out: file, File: file}, func(ctx context.Context, to io.Writer) error {
+	err = Print(t.Context(), Options{Groups: s, Group: group}, Output{Writer: file, File: file}, func(ctx context.Context, to io.Writer) error {
 		_, err := search.New(s, opts, to).Run(ctx)
 		return errors.Join(err, file.Close())
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,6 +41,8 @@ type output struct {
 	// pending is in the order of the text. passed counts those that have left it.
 	pending []progress
 	passed  int64
+	// passedEnd is where the last of those ends in the text.
+	passedEnd int64
 	// delivered has the offsets after the delivered records. In a regular file, they still need a sync.
 	delivered map[logstore.TopicPartition]*int64
 }
@@ -103,13 +106,13 @@ func (o *output) Track(tp logstore.TopicPartition) func(size int, next int64) {
 	}
 }
 
-// Write writes whole records. After a signal, it stops at the end of a line.
+// Write writes whole records. After a signal, it stops at the end of a record.
 func (o *output) Write(text []byte) (n int, _ error) {
 	for n < len(text) {
 		part := text[n:]
 		if !o.isOnDisk() {
 			part = firstLines(part)
-			if err := o.awaitRoom(n > 0 && text[n-1] != '\n'); err != nil {
+			if err := o.awaitRoom(); err != nil {
 				return n, err
 			}
 		}
@@ -168,14 +171,22 @@ func firstLines(text []byte) []byte {
 }
 
 // awaitRoom waits until a write won't block, because no signal could end that.
-func (o *output) awaitRoom(isWithinLine bool) error {
-	ctx := o.stopping
-	if isWithinLine {
-		ctx = o.stopped
+func (o *output) awaitRoom() error {
+	for {
+		if o.stopped.Err() != nil || o.stopping.Err() != nil && !o.isWithinRecord() {
+			return o.stopping.Err()
+		}
+		if system.AwaitWritable(int(o.file.Fd()), pollTime) {
+			return nil
+		}
 	}
-	for ctx.Err() == nil && !system.AwaitWritable(int(o.file.Fd()), pollTime) {
-	}
-	return ctx.Err()
+}
+
+// isWithinRecord reports whether only a part of a record's text was written.
+func (o *output) isWithinRecord() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.written != o.passedEnd && !slices.ContainsFunc(o.pending, func(p progress) bool { return p.end == o.written })
 }
 
 func (o *output) noteWritten(n int) error {
@@ -199,6 +210,7 @@ func (o *output) deliver() error {
 	n := 0
 	for ; n < len(o.pending) && o.pending[n].end <= taken; n++ {
 		*o.pending[n].delivered = o.pending[n].next
+		o.passedEnd = o.pending[n].end
 	}
 	o.pending = o.pending[n:]
 	o.passed += int64(n)
@@ -224,7 +236,10 @@ func (o *output) sync() error {
 	if !o.isOnDisk() {
 		return nil
 	}
-	return o.file.Sync()
+	if err := o.file.Sync(); err != nil {
+		return fmt.Errorf("the last records are not committed: %w", err)
+	}
+	return nil
 }
 
 // awaitEmpty waits until the reader has taken all text or has gone. After a signal, it waits for at most signalWait.

@@ -66,6 +66,16 @@ func (s *Store) DescribeGroup(ctx context.Context, name string) (g cluster.Group
 	return g, err
 }
 
+// GroupExpires reports whether the cluster will delete the offsets of a group, whatever is committed. Kafka counts the retention
+// of a classic group from the time at which its last member left.
+func (s *Store) GroupExpires(ctx context.Context, name string) (bool, error) {
+	g, err := s.DescribeGroup(ctx, name)
+	if errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, cluster.ErrUnsupported) {
+		return false, nil
+	}
+	return g.Type == cluster.ClassicType && g.Protocol != "" && g.State == cluster.EmptyState, err
+}
+
 // CheckCoordinators returns an error if a partition of the groups' topic has no leader, because then no broker lists its groups.
 // It can't tell if the cluster doesn't show that topic.
 func (s *Store) CheckCoordinators(ctx context.Context) error {

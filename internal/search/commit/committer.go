@@ -1,9 +1,3 @@
-// Package commit commits for a consumer group what a search has delivered. It never joins the group.
-//
-//	output.go  which records were delivered: taken from a pipe, synced to a file, or written to anything else
-//	commit.go  committing their offsets, unless somebody else has committed meanwhile
-//
-// So a kill at any moment repeats records, but loses none.
 package commit
 
 import (
@@ -12,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -32,36 +25,29 @@ const (
 	lastCommitWait = 3 * time.Second
 )
 
-// SignalTime returns how long Run takes after a signal, unless it is stuck in a system call.
+// SignalTime returns how long Print and Consume take after a signal, unless they are stuck in a system call.
 func SignalTime() time.Duration { return timelimit.Of(signalWait + lastCommitWait) }
-
-// ErrUndelivered is returned if the reader has gone before it took all text.
-var ErrUndelivered = errors.New("standard output was closed before all records were read: the group goes on after those that were taken " +
-	"from the pipe, even if the reader has dropped them; to read only some, use -n")
 
 var errUncommitted = errors.New("the last records are not committed, so the next run repeats them")
 
 type offsets = map[logstore.TopicPartition]int64
 
-// Options say where a search commits, and where it prints.
+// Options say for which group a search commits.
 type Options struct {
 	Groups source.GroupAdmin
 	// Group has the offsets at which the search begins.
 	Group *search.Group
-	// Out writes to File.
-	Out  io.Writer
-	File *os.File
-	// HasLines is set if the text of each record ends with a newline.
-	HasLines bool
 	// Follows makes commits wait for a cluster that is away. Report gets a warning then.
 	Follows bool
 	Report  func(error)
 }
 
-// committer implements search.Tracker.
+// A SearchFunc searches with Options.Group, and prints to out.
+type SearchFunc func(ctx context.Context, out io.Writer) error
+
+// A committer commits offsets, unless somebody else has committed meanwhile.
 type committer struct {
 	Options
-	*output
 
 	// mu is held during a commit. It guards the fields below.
 	mu sync.Mutex
@@ -70,85 +56,37 @@ type committer struct {
 	// unconfirmed has those of commits that have failed, but may have taken effect.
 	unconfirmed map[logstore.TopicPartition][]int64
 	renewed     time.Time
+
+	// wasAway belongs to the goroutine that calls advance.
+	wasAway bool
 }
 
-// Run calls a function that searches with opts.Group and prints to out, and commits meanwhile and at the end. The context ends with a
-// signal.
-func Run(ctx context.Context, opts Options, run func(ctx context.Context, out io.Writer) error) error {
-	searching, stopSearch := context.WithCancel(ctx)
-	defer stopSearch()
-	out, err := newOutput(searching, opts.Out, opts.File)
-	if err != nil {
-		return err
-	}
-	if opts.HasLines && out.endsWithinLine() {
-		opts.Report(errors.New("the output file ends within a line, as after a kill: that record is repeated in a line of its own"))
-		if _, err := io.WriteString(opts.Out, "\n"); err != nil {
-			return err
-		}
-	}
-	c := &committer{Options: opts, output: out, committed: offsets{}, unconfirmed: map[logstore.TopicPartition][]int64{}, renewed: time.Now()}
-	opts.Group.Tracker = c
-	// A commit that a signal cuts short could overtake the last one, so it has time to end.
+func newCommitter(opts Options) *committer {
+	return &committer{Options: opts, committed: offsets{}, unconfirmed: map[logstore.TopicPartition][]int64{}, renewed: time.Now()}
+}
+
+// withTimeToCommit returns a context that ends some time after the signal that ends ctx. A commit that a signal cuts short could
+// overtake the last one.
+func withTimeToCommit(ctx context.Context) (context.Context, context.CancelFunc) {
 	committing, abandon := context.WithCancel(context.WithoutCancel(ctx))
-	defer abandon()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(SignalTime(), abandon) })()
-	isDone := make(chan struct{})
-	failure := make(chan error)
-	go func() {
-		err := c.commitOften(committing, isDone)
-		stopSearch()
-		failure <- err
-	}()
-	searchErr := run(searching, out)
-	out.awaitEmpty()
-	close(isDone)
-	isAll := false
-	err = <-failure
-	hasFailed := err != nil
-	if !hasFailed {
-		isAll, err = c.commitDelivered(committing)
-	}
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("%w: %s", errUncommitted, err.Error()) // it must not pass for the signal
-	case hasFailed:
-		return err
-	case err != nil && searchErr != nil:
-		return fmt.Errorf("%w; %w", searchErr, errUncommitted) // the commit has probably failed for the same reason
-	case err != nil:
-		return err
-	case errors.Is(searchErr, syscall.EPIPE), !isAll && (searchErr == nil || errors.Is(searchErr, context.Canceled)) && out.isReaderGone():
-		return ErrUndelivered
-	case searchErr == nil && !isAll:
-		return ctx.Err()
-	}
-	return searchErr
-}
-
-// commitOften commits until a channel is closed, or a commit fails for good.
-func (c *committer) commitOften(ctx context.Context, isDone <-chan struct{}) error {
-	ticks := time.NewTicker(interval)
-	defer ticks.Stop()
-	for wasAway := false; ; {
-		select {
-		case <-isDone:
-			return nil
-		case <-ticks.C:
-		}
-		_, err := c.commitDelivered(ctx)
-		isAway := c.Follows && ctx.Err() == nil && (errors.Is(err, source.ErrTimeout) || errors.Is(err, syscall.ETIMEDOUT))
-		if err != nil && !isAway {
-			return err
-		}
-		if isAway && !wasAway {
-			c.Report(fmt.Errorf("%w: trying again", err))
-		}
-		wasAway = isAway
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(SignalTime(), abandon) })
+	return committing, func() {
+		stop()
+		abandon()
 	}
 }
 
-// Start implements search.Tracker. Its commit shows that the source takes commits, and that the group has no members.
+// mayTryAgain reports whether the result of a commit is an outage that a follower waits for. It warns when one begins.
+func (c *committer) mayTryAgain(ctx context.Context, err error) bool {
+	isAway := c.Follows && ctx.Err() == nil && (errors.Is(err, source.ErrTimeout) || errors.Is(err, syscall.ETIMEDOUT))
+	if isAway && !c.wasAway {
+		c.Report(fmt.Errorf("%w: trying again", err))
+	}
+	c.wasAway = isAway
+	return isAway
+}
+
+// Start implements a part of search.Tracker. Its commit shows that the source takes commits, and that the group has no members.
 func (c *committer) Start(ctx context.Context, starts offsets) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -169,13 +107,12 @@ func (c *committer) Start(ctx context.Context, starts offsets) error {
 	return nil
 }
 
-// commitDelivered commits what is new, and reports whether all text was delivered.
-func (c *committer) commitDelivered(ctx context.Context) (isAll bool, _ error) {
+// advance commits those of some offsets that have changed, and renews all if that is due. If there are any, it first calls prepare.
+func (c *committer) advance(ctx context.Context, delivered offsets, prepare func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delivered, isAll, err := c.offsets()
-	if err != nil || len(c.committed) == 0 {
-		return isAll, err
+	if len(c.committed) == 0 {
+		return nil
 	}
 	due := offsets{}
 	renews := time.Since(c.renewed) >= renewal
@@ -188,20 +125,27 @@ func (c *committer) commitDelivered(ctx context.Context) (isAll bool, _ error) {
 		}
 	}
 	if len(due) > 0 {
-		if err := c.sync(); err != nil {
-			return false, fmt.Errorf("the last records are not committed: %w", err)
+		if err := prepare(); err != nil {
+			return err
 		}
 	}
 	if err := c.checkUnchanged(ctx); err != nil {
-		return false, err
+		return err
 	}
 	if err := c.commit(ctx, due); err != nil {
-		return false, err
+		return err
 	}
 	if renews {
 		c.renewed = time.Now()
 	}
-	return isAll, nil
+	return nil
+}
+
+// offsetOf returns the confirmed commit of a partition.
+func (c *committer) offsetOf(tp logstore.TopicPartition) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.committed[tp]
 }
 
 func (c *committer) commit(ctx context.Context, due offsets) error {
@@ -261,9 +205,9 @@ func (c *committer) explain(err error) error {
 	case errors.Is(err, logstore.ErrOffsetOutOfRange):
 		return fmt.Errorf("group %q is beyond the end of a log, as after a restore: %w: move it with klogfs groups --reset-offsets", c.Group.Name, err)
 	case errors.Is(err, source.ErrActiveGroup):
-		return fmt.Errorf("%w, or give --commit another group", err)
+		return fmt.Errorf("%w, or give another group", err)
 	case errors.Is(err, logstore.ErrReadOnly):
-		return fmt.Errorf("%w: --commit needs a cluster, a writable mount or a store", err)
+		return fmt.Errorf("%w: commits need a cluster, a writable mount or a store", err)
 	}
 	return err
 }
