@@ -125,6 +125,17 @@ func TestSignalWhileReaderPauses(t *testing.T) {
 	}
 }
 
+// A record that is larger than the pipe can't be finished while the reader pauses. That must not pass as a clean end.
+func TestSignalWithinRecord(t *testing.T) {
+	s := start(t, true)
+	teststore.Produce(t, teststore.Partition(t, s.Store.Store, "t-0"), strings.Repeat("x", 500_000))
+	s.take(21)
+	s.signal()
+	if err := <-s.ended; !errors.Is(err, errCutRecord) || s.committed() != 10 {
+		t.Errorf("offset %d is committed: %v", s.committed(), err)
+	}
+}
+
 func TestSomebodyElseCommits(t *testing.T) {
 	s := start(t, true)
 	s.take(4)

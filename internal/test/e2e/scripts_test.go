@@ -17,8 +17,9 @@ const scriptDir = "testdata/script"
 
 // shortScripts run in make test. The others are left to make test-all.
 var shortScripts = []string{
-	"about", "adopt", "backup", "cat_compact", "check", "commands_page", "encode_values", "every_file", "groups", "mirror_age", "missing_dirs",
-	"produce_read", "recover", "removals", "restore_twice", "retention", "schemas", "serve_command", "tail", "terminal", "times",
+	"about", "adopt", "backup", "cat_compact", "check", "commands_page", "consume", "encode_values", "every_file", "groups", "mirror_age",
+	"missing_dirs", "produce_read", "recover", "removals", "restore_twice", "retention", "schemas", "serve_command", "tail", "terminal",
+	"times",
 }
 
 func TestScripts(t *testing.T) {

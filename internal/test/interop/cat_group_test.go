@@ -80,7 +80,7 @@ func TestCatCommitRequests(t *testing.T) {
 	m := newMount(t, url, detour)
 	for i, source := range [][]string{{detour, url, "wide"}, {m.point, "wide"}} {
 		before := proxy.Meter.Traffic().Requests
-		args := append([]string{"cat", "--commit", "--group", fmt.Sprint("g", i)}, source...)
+		args := append([]string{"cat", "--commit-on-read", "--group", fmt.Sprint("g", i)}, source...)
 		out, _ := runProgram(t, 0, klogfsBinary(t), args...)
 		checkEqual(t, "records", []byte(out), []byte(strings.Repeat("a\n", partitions)))
 		for key, count := range proxy.Meter.Traffic().Requests {
