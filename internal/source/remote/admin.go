@@ -73,7 +73,11 @@ func (s *Store) GroupExpires(ctx context.Context, name string) (bool, error) {
 	if errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, cluster.ErrUnsupported) {
 		return false, nil
 	}
-	return g.Type == cluster.ClassicType && g.Protocol != "" && g.State == cluster.EmptyState, err
+	if err != nil || g.Type != cluster.ClassicType || g.Protocol == "" || g.State != cluster.EmptyState {
+		return false, err
+	}
+	served, err := s.client.ServeState(ctx, g.Coordinator) // klogfs serve keeps commits until they are deleted
+	return served == nil, err
 }
 
 // CheckCoordinators returns an error if a partition of the groups' topic has no leader, because then no broker lists its groups.
