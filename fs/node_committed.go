@@ -1,15 +1,18 @@
 package fs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
@@ -53,10 +56,23 @@ func (n *committedNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fus
 	return n.dirNode.Getattr(ctx, f, out)
 }
 
+// partition returns the partition. If it is on another disk, the error is a source.MissingError instead of ErrUnknownTopic.
+func (n *committedNode) partition(ctx context.Context) (Partition, error) {
+	p, err := n.m.store.Partition(ctx, n.tp)
+	if !errors.Is(err, logstore.ErrUnknownTopic) || n.m.info.Slow() { // a cluster has all its partitions
+		return p, err
+	}
+	t, topicErr := n.m.store.Topic(ctx, n.tp.Topic)
+	if slices.Contains(t.Missing, n.tp.Partition) {
+		return nil, fmt.Errorf("%w: %s", &source.MissingError{Topic: n.tp.Topic, Partitions: t.Missing}, source.MissingAdvice)
+	}
+	return nil, cmp.Or(topicErr, err)
+}
+
 // Opendir fails if the partition and the group's offset for it were deleted. The node is no kernel.Deletable, because it
 // belongs to a name: it also stands for a later partition, and only the store knows whether there is one.
 func (n *committedNode) Opendir(ctx context.Context) syscall.Errno {
-	if _, err := n.m.store.Partition(ctx, n.tp); !errors.Is(err, logstore.ErrUnknownTopic) {
+	if _, err := n.partition(ctx); !errors.Is(err, logstore.ErrUnknownTopic) {
 		return 0
 	}
 	_, err := n.committed(ctx)
@@ -68,28 +84,34 @@ func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	if err := n.m.awaitClosed(ctx, n.tp.Topic); err != nil {
 		return nil, toErrno(err)
 	}
-	if name == nameOffset {
+	switch name {
+	case nameOffset:
 		return n.enterSmallFile(ctx, n.fileID(kindCommittedOffset), n.offset, n.offsetFile(), out)
-	}
-	if p, err := n.m.store.Partition(ctx, n.tp); err == nil {
-		if errno := n.m.awaitTransactions(ctx, p); errno != 0 {
-			return nil, errno
-		}
-	}
-	if name == nameLag {
-		return n.enterFile(ctx, n.fileID(kindCommittedLag), n.lag, out)
+	case nameLag:
+		return n.enterLag(ctx, out)
 	}
 	for _, file := range unreadFiles {
-		if name == file.committing || name == file.plain {
-			return n.enterUnread(ctx, name, file, out)
+		switch name {
+		case file.name:
+			return n.enterUnread(ctx, file, out)
+		case file.like:
+			n.explainNoView(file)
 		}
 	}
 	return nil, syscall.ENOENT
 }
 
+func (n *committedNode) enterLag(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	if p, err := n.m.store.Partition(ctx, n.tp); err == nil { // else lag returns the error
+		if errno := n.m.awaitTransactions(ctx, p); errno != 0 {
+			return nil, errno
+		}
+	}
+	return n.enterFile(ctx, n.fileID(kindCommittedLag), n.lag, out)
+}
+
 // Readdir lists the offset, if one was committed, and the lag, if the partition exists. The views
-// aren't listed: otherwise a program that reads all files of the mount would commit their records
-// as read, and read each log once more for each group.
+// aren't listed: otherwise a program that reads all files of the mount would read each log once more for each group.
 func (n *committedNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	if err := n.m.awaitClosed(ctx, n.tp.Topic); err != nil {
 		return nil, toErrno(err)

@@ -3,7 +3,7 @@ package fs
 import (
 	"context"
 	"errors"
-	"sort"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -11,6 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -121,13 +122,14 @@ type groupNode struct {
 	group string
 }
 
-// Lookup finds a partition that the group has committed an offset for. In a writable store it
-// finds any partition that exists.
+// Lookup finds a file, or a partition that exists or has a committed offset.
 func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	if name == tree.OffsetsFile {
+	switch name {
+	case tree.StatusFile:
+		return n.enterStatus(ctx, out)
+	case tree.OffsetsFile:
 		return n.enterQuery(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, name), n.openOffsets, out)
-	}
-	if name == tree.CommitFile {
+	case tree.CommitFile:
 		return n.enterCommit(ctx, out)
 	}
 	tp, err := logstore.ParseTopicPartition(name)
@@ -135,17 +137,17 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 		return nil, syscall.ENOENT
 	}
 	dir := &committedNode{dirNode{node: node{m: n.m}}, n.group, tp}
-	p, err := n.m.store.Partition(ctx, tp)
-	if err == nil {
+	p, err := dir.partition(ctx)
+	_, isOnOtherDisk := errors.AsType[*source.MissingError](err)
+	switch {
+	case err == nil:
 		if errno := n.m.await(ctx, p); errno != 0 {
 			return nil, errno
 		}
-	}
-	if err != nil || !n.m.store.Writable() {
-		_, err = dir.committed(ctx)
-	}
-	if err != nil {
-		return nil, n.m.errno("look up partition of group", n.group+"/"+name, err)
+	case !isOnOtherDisk:
+		if _, err := dir.committed(ctx); err != nil {
+			return nil, n.m.errno("look up partition of group", n.group+"/"+name, err)
+		}
 	}
 	return n.enterDir(ctx, dir, namedInode(syscall.S_IFDIR, 0, kindCommitted, n.group, name), out), 0
 }
@@ -164,21 +166,55 @@ func (n *groupNode) openOffsets(ctx context.Context) (gofs.FileHandle, error) {
 	return &contentHandle{c}, err
 }
 
-// Readdir lists the partitions that the group has committed offsets for.
+// partitions returns the group's commits, and all partitions of their topics, sorted.
+func (n *groupNode) partitions(ctx context.Context) (map[logstore.TopicPartition]groups.Committed, []logstore.TopicPartition, error) {
+	commits, err := n.m.store.Group(ctx, n.group)
+	if err != nil && !hasNoCommits(err) {
+		return nil, nil, err
+	}
+	all := map[logstore.TopicPartition]bool{}
+	topics := map[string]bool{}
+	for tp := range commits {
+		all[tp] = true
+		topics[tp.Topic] = true
+	}
+	for name := range topics {
+		t, err := n.m.store.Topic(ctx, name)
+		if err != nil && !errors.Is(err, logstore.ErrUnknownTopic) { // commits may outlast their topic
+			return nil, nil, err
+		}
+		for _, number := range slices.Concat(t.Partitions, t.Missing) {
+			all[logstore.TopicPartition{Topic: name, Partition: number}] = true
+		}
+	}
+	return commits, source.SortedPartitions(all), nil
+}
+
+// Readdir lists status.json and the partitions, if the group has committed anything.
 func (n *groupNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	if errno := n.awaitGroups(ctx); errno != 0 {
 		return nil, errno
 	}
-	all, err := n.m.store.Group(ctx, n.group)
-	if err != nil && !hasNoCommits(err) {
+	_, partitions, err := n.partitions(ctx)
+	if err != nil {
 		return nil, n.m.errno("list group", n.group, err)
 	}
 	var entries []fuse.DirEntry
-	for tp := range all {
+	if len(partitions) > 0 {
+		entries = append(entries, entry(tree.StatusFile, n.idStatus()))
+	}
+	for _, tp := range partitions {
 		entries = append(entries, entry(tp.String(), namedInode(syscall.S_IFDIR, 0, kindCommitted, n.group, tp.String())))
 	}
-	sort.Slice(entries, func(i, j int) bool { return entries[i].Name < entries[j].Name })
 	return listEntries(entries...)
+}
+
+// Unlink lets rm -r pass status.json, which goes with the group's last commit.
+func (n *groupNode) Unlink(ctx context.Context, name string) syscall.Errno {
+	if name != tree.StatusFile {
+		return n.dirNode.Unlink(ctx, name)
+	}
+	return n.checkRemoval(name, "committed offsets")
 }
 
 // Rmdir deletes the group's committed offset for a partition.

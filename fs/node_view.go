@@ -44,6 +44,8 @@ type viewNode struct {
 	number  viewNumber
 	format  logstore.Format
 	only    logstore.Selection
+	// deleted is set in an unreadNode. It is the number of offsets before only.From that were deleted before the group read them.
+	deleted int64
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
 	shownIno atomic.Uint64
 	// lacksSize is set while the kernel has unknownSize, and isExact while it has the length of the text.
@@ -169,13 +171,9 @@ type viewHandle struct {
 	n          *viewNode
 	opener     caller.ID
 	stopEvents func()
-	// commits is set if finding the end commits for a group.
-	commits bool
 	// opened is its entry in Mount.lastOpened, or nil.
 	opened  *openedText
 	pastEnd pagesPastEnd
-	// abandoned is set once a read was left behind. Its text may count as read, although no program has got it.
-	abandoned atomic.Bool
 }
 
 // Read reads the text.
@@ -222,7 +220,6 @@ func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte
 	}
 	j := startJob(h.n.m, read)
 	if err := kernel.UntilTerminated(ctx, j.await); err != nil {
-		h.abandoned.Store(true)
 		dropRead(j)
 		return nil, nil, err
 	}

@@ -47,10 +47,11 @@ var readmeExamples = []struct {
 	{reads, `klogfs cat --grep tea . orders          search all partitions of a topic, in the order of time`},
 	{logDirs, `ls -l orders-0/segments/                list the segment files, as they are on disk`},
 	{logDirs, `cat topics/users/keys/42                read the newest value of a key in a compacted topic`},
-	{reads, `cat groups/<group>/orders-0/values      read what a group has not read yet, and commit unless read-only`},
-	{reads, `cat groups/<group>/orders-0/unread      read the same records, and commit nothing`},
+	{writes, `klogfs consume --group g . orders -- wc -l  give unread records to a command, and commit them if it succeeds`},
+	{reads, `cat groups/<group>/orders-0/unread      read what a group has not read yet; reading never commits`},
+	{writes, `echo 5 > groups/<group>/orders-0/offset  commit the next offset that the group reads`},
 	{reads, `cat groups/<group>/orders-0/lag         see how many records the group is behind`},
-	{writes, `echo 5 > groups/<group>/orders-0/offset  set the next offset that the group reads`},
+	{reads, `cat groups/<group>/status.json          see the lag of all its partitions, and how old it is`},
 	{logDirs, `rsync -a --delete raw/ /backup/         make a backup; repeat until klogfs check passes it`},
 	{writes | deletes, `echo 100 > orders-0/log-start-offset    delete the records before offset 100`},
 	{writes, `echo retention.ms=3600000 >> topics/orders/config  keep records for an hour`},
@@ -72,7 +73,7 @@ topics/<topic>/ has values, records.jsonl, records.tsv, decoded.jsonl, ranges in
 time/, follow, follow.jsonl and follow.decoded.jsonl, but ls hides them. tail reads
 all of such a view first, so for a large topic use cat follow or tail -f time/-5m..
 A log shipper starts over whenever a topic's view grows. Feed it from
-klogfs cat --follow --group GROUP --commit instead.
+klogfs cat --follow --group GROUP --commit-on-read instead.
 `
 
 const readmeCluster = `

@@ -33,8 +33,6 @@ type (
 	Buffer = source.Buffer
 	// Follower waits for new records, and returns them as text.
 	Follower = source.Follower
-	// GroupReader reads what a consumer group hasn't read yet, and commits what was read.
-	GroupReader = source.GroupReader
 	// Writer produces records from what is written to it.
 	Writer = source.Writer
 	// ValueWriter produces a single record.

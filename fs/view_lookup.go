@@ -36,7 +36,7 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		if !size.exact || !ok {
 			return n.NewInode(ctx, file, n.m.nodes.unique(id)), 0
 		}
-		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before)
+		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before, v.deleted)
 		return n.NewInode(ctx, file, withEdition(id, content)), 0
 	})
 }

@@ -1,10 +1,6 @@
 package fs
 
-import (
-	"context"
-
-	"klogfs/fs/internal/kernel"
-)
+import "klogfs/fs/internal/kernel"
 
 // The cat of uutils reads with splice(2), and that of busybox with sendfile(2). If the first call fails, both go on with read(2).
 // klogfs makes it fail where it would go wrong:
@@ -20,24 +16,12 @@ func (h *viewHandle) refusesPages(r *kernel.Request, off int64) bool {
 	if !r.FillsPages {
 		return false
 	}
-	needsEnd := h.commits || !h.n.isExact.Load()
+	needsEnd := !h.n.isExact.Load()
 	if (off == 0 || needsEnd && !h.n.hasPages.Load()) && r.Thread().Program().IsCat() {
 		return true
 	}
 	h.n.hasPages.Store(true)
 	return false
-}
-
-// findEndForCat does the read with which a cat would have found that a group's view is empty. That read lets it commit past
-// offsets without records. With the size 0, splice(2) sends no request at all.
-func (h *unreadHandle) findEndForCat(request context.Context) {
-	if h.wasRead.Load() || !kernel.Thread(request).Program().IsCat() {
-		return
-	}
-	_, buf, err := h.read(request, 0, 1)
-	if err == nil { // otherwise nothing is committed
-		release(buf)
-	}
 }
 
 // followSize is the size of a follow file. With 0, splice(2) would end at once, without a request that could be refused.

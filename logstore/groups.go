@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -72,15 +71,6 @@ func (s *Store) GroupLags() []groups.Lag { return s.groups.Lags() }
 // nothing, it is the log start offset.
 func (s *Store) GroupPosition(group string, tp layout.TopicPartition) (groups.Position, error) {
 	return s.groups.Position(group, tp)
-}
-
-// OpenGroup returns a reader of the records of a partition that a consumer group hasn't read yet.
-func (s *Store) OpenGroup(group string, tp layout.TopicPartition, f format.Format) (*groups.Reader, error) {
-	p, err := s.Partition(tp)
-	if err != nil {
-		return nil, err
-	}
-	return s.groups.Open(group, p.Views, f)
 }
 
 // CommitOffsets commits the next offset that a consumer group will read, for each of some

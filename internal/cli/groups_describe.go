@@ -9,8 +9,8 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
+	"klogfs/internal/source/grouplag"
 	"klogfs/internal/source/local"
-	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -105,34 +105,6 @@ func partitionFilter(c *cli.Context) (func(logstore.TopicPartition) bool, error)
 	}, nil
 }
 
-// groupOffset is a line of groups --describe --json. What doesn't exist or is unknown is null.
-type groupOffset struct {
-	Group         string  `json:"group"`
-	Topic         string  `json:"topic"`
-	Partition     int32   `json:"partition"`
-	LeaderEpoch   *int32  `json:"leaderEpoch"`
-	CurrentOffset *int64  `json:"currentOffset"`
-	LogEndOffset  *int64  `json:"logEndOffset"`
-	Lag           *int64  `json:"lag"`
-	ConsumerID    *string `json:"consumerId"`
-	Host          *string `json:"host"`
-	ClientID      *string `json:"clientId"`
-	// groupAge is nil without --long.
-	*groupAge
-}
-
-func (row *groupOffset) partition() logstore.TopicPartition {
-	return logstore.TopicPartition{Topic: row.Topic, Partition: row.Partition}
-}
-
-// setEnd sets the log end offset, which may be nil, and the lag.
-func (row *groupOffset) setEnd(end *int64) {
-	row.LogEndOffset = end
-	if row.CurrentOffset != nil && end != nil {
-		row.Lag = new(*end - *row.CurrentOffset)
-	}
-}
-
 type offsetsDescriber struct {
 	c    *cli.Context
 	s    source.Source
@@ -140,7 +112,7 @@ type offsetsDescriber struct {
 	// lacksMembers is set once the user was told that a mount doesn't show members.
 	lacksMembers bool
 	// held has the rows of each group with --long. They lack the ends and the ages, for which all groups share their requests.
-	held [][]groupOffset
+	held [][]*grouplag.Row
 }
 
 func (d *offsetsDescriber) describe(name string) (int, error) {
@@ -161,7 +133,8 @@ func (d *offsetsDescriber) describe(name string) (int, error) {
 	case err != nil && !errors.Is(err, logstore.ErrUnknownGroup):
 		return 0, err
 	}
-	rows := d.rows(name, committed, members)
+	rows := grouplag.Rows(name, committed, members, nil)
+	rows = slices.DeleteFunc(rows, func(row *grouplag.Row) bool { return !d.only(row.TopicPartition()) })
 	if len(rows) == 0 {
 		return 0, nil
 	}
@@ -169,12 +142,12 @@ func (d *offsetsDescriber) describe(name string) (int, error) {
 		d.held = append(d.held, rows)
 		return len(rows), nil
 	}
-	for i, row := range rows {
-		end, err := d.logEnd(row.partition())
+	for _, row := range rows {
+		end, err := d.logEnd(row.TopicPartition())
 		if err != nil {
 			return 0, err
 		}
-		rows[i].setEnd(end)
+		row.SetEnd(end)
 	}
 	return len(rows), printOffsets(d.c, rows)
 }
@@ -197,35 +170,6 @@ func (d *offsetsDescriber) describeIdle(name string) error {
 	return nil
 }
 
-func (d *offsetsDescriber) rows(
-	name string, committed map[logstore.TopicPartition]groups.Committed, members map[logstore.TopicPartition]source.Member,
-) (rows []groupOffset) {
-	all := map[logstore.TopicPartition]bool{}
-	for _, tp := range slices.Concat(source.SortedPartitions(committed), source.SortedPartitions(members)) {
-		if d.only(tp) {
-			all[tp] = true
-		}
-	}
-	_, isMount := d.s.(*mounted.Mount) // it tells only offsets
-	for _, tp := range source.SortedPartitions(all) {
-		row := groupOffset{Group: name, Topic: tp.Topic, Partition: tp.Partition}
-		commit, hasCommit := committed[tp]
-		if hasCommit {
-			row.CurrentOffset = &commit.Offset
-		}
-		if hasCommit && commit.LeaderEpoch >= 0 && !isMount {
-			row.LeaderEpoch = &commit.LeaderEpoch
-		}
-		if m, ok := members[tp]; ok {
-			row.ConsumerID = &m.ID
-			row.Host = &m.Host
-			row.ClientID = &m.ClientID
-		}
-		rows = append(rows, row)
-	}
-	return rows
-}
-
 // logEnd returns the log end offset of a partition, or nil if the partition doesn't exist.
 func (d *offsetsDescriber) logEnd(tp logstore.TopicPartition) (*int64, error) {
 	if dirs, isLocal := d.s.(*local.Store); isLocal {
@@ -245,7 +189,7 @@ func (d *offsetsDescriber) logEnd(tp logstore.TopicPartition) (*int64, error) {
 }
 
 // printOffsets prints the same table as Kafka's ConsumerGroupCommand.
-func printOffsets(c *cli.Context, rows []groupOffset) error {
+func printOffsets(c *cli.Context, rows []*grouplag.Row) error {
 	if c.Bool("json") {
 		return printJSONRows(c, rows)
 	}
@@ -264,7 +208,7 @@ func printOffsets(c *cli.Context, rows []groupOffset) error {
 	}}
 	for _, r := range rows {
 		table.add(r.Group, r.Topic, fmt.Sprint(r.Partition), valueCell(r.LeaderEpoch), valueCell(r.CurrentOffset),
-			valueCell(r.LogEndOffset), valueCell(r.Lag), r.ageCell(), valueCell(r.ConsumerID), valueCell(r.Host), valueCell(r.ClientID))
+			valueCell(r.LogEndOffset), valueCell(r.Lag), ageCell(r.Age), valueCell(r.ConsumerID), valueCell(r.Host), valueCell(r.ClientID))
 	}
 	return table.printAfterBlank(c.App.Writer)
 }

@@ -75,7 +75,12 @@ func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.L
 	}
 	e.opts.Log = log
 	server, collect := serve.New(stored, e.opts), store.Can.Metrics
-	store.Endpoint, store.Can.Metrics = server, func(to metric.To) { collect(to); server.Collect(to) }
+	store.Endpoint = server
+	store.Can.GroupState = server.GroupState
+	store.Can.Metrics = func(to metric.To) {
+		collect(to)
+		server.Collect(to)
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
 	s.mounted = func() {

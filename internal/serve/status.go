@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"context"
 	"maps"
 	"os"
 	"sync"
@@ -151,6 +152,12 @@ func (s *Server) endpoint() activity.Endpoint {
 // Listening implements source.Endpoint.
 func (s *Server) Listening() *tree.Listening {
 	return &tree.Listening{Address: s.Address(), Addresses: s.Addresses(), Registry: s.RegistryURL(), Protocol: s.Protocol(), Endpoint: s.endpoint()}
+}
+
+// GroupState implements source.Abilities.GroupState.
+func (s *Server) GroupState(_ context.Context, group string) (state string, members int, err error) {
+	g := s.groups.Summarize(group)
+	return g.State, g.Members, nil
 }
 
 // served returns what klogfs top shows.

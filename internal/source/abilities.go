@@ -29,6 +29,8 @@ type Abilities struct {
 	Incomplete func() []string
 	// SetAside returns the content of tree.SetAsideFile.
 	SetAside func() ([]byte, error)
+	// GroupState returns Kafka's name for the state of a consumer group, and the number of its members.
+	GroupState func(ctx context.Context, group string) (state string, members int, err error)
 	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.
 	TopicEnds func(ctx context.Context, topic string) ([]tree.End, error)
 	// ListedSize can take the place of a text's Announce if the size is only shown, and would be an estimate anyway. It reports

@@ -9,7 +9,6 @@ import (
 
 	"klogfs/internal/source/activity"
 	"klogfs/logstore"
-	"klogfs/logstore/groups"
 	"klogfs/logstore/record"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
@@ -71,9 +70,9 @@ func preview(ctx context.Context, p Partition, found Record, r *activity.Record)
 	return nil
 }
 
-// The readers of all stores return a *view.Bytes. The types in this file convert that.
+// The readers of all stores return a *view.Bytes. textReader converts that.
 
-var _, _ EstimatingReader = textReader{}, groupReader{}
+var _ EstimatingReader = textReader{}
 
 // NewTextReader returns r as a TextReader.
 func NewTextReader(r *textfile.Reader) TextReader { return textReader{r} }
@@ -87,33 +86,6 @@ func (r textReader) ReadText(ctx context.Context, pos int64, size int) ([]byte, 
 }
 
 func (r textReader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, Buffer, error) {
-	return TextOf(r.Reader.ReadPages(ctx, pos, size))
-}
-
-// NewGroupReader returns r as a GroupReader. Unless guard is nil, it makes or refuses each commit.
-func NewGroupReader(r *groups.Reader, guard func(commit func() error) error) GroupReader {
-	return groupReader{r, guard}
-}
-
-type groupReader struct {
-	*groups.Reader
-	guard func(commit func() error) error
-}
-
-func (r groupReader) CommitContext(ctx context.Context) error {
-	if r.guard == nil {
-		return r.Reader.CommitContext(ctx)
-	}
-	return r.guard(func() error { return r.Reader.CommitContext(ctx) })
-}
-
-func (r groupReader) Again() TextReader { return textReader{r.Reader.Again()} }
-
-func (r groupReader) ReadText(ctx context.Context, pos int64, size int) ([]byte, Buffer, error) {
-	return TextOf(r.ReadContext(ctx, pos, size))
-}
-
-func (r groupReader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, Buffer, error) {
 	return TextOf(r.Reader.ReadPages(ctx, pos, size))
 }
 

@@ -70,8 +70,6 @@ type GroupStore interface {
 	// Group returns the offsets that a group has committed, or logstore.ErrUnknownGroup.
 	Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error)
 	GroupPosition(ctx context.Context, group string, tp logstore.TopicPartition) (groups.Position, error)
-	// OpenGroup returns a reader of the records that a group hasn't read yet.
-	OpenGroup(ctx context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (GroupReader, error)
 	CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error
 	// DeleteOffsets deletes the offsets committed for some partitions, or for all if none is
 	// given.
@@ -200,16 +198,6 @@ type Follower interface {
 	// ReadText returns up to size bytes, as TextReader.ReadText does. It waits until there are some.
 	ReadText(ctx context.Context, size int) (text []byte, buf Buffer, err error)
 	Close()
-}
-
-// GroupReader reads what a consumer group hasn't read yet, and commits what was read.
-type GroupReader interface {
-	TextReader
-	// Position returns the group's position when the reader was opened, or after its last commit.
-	Position() groups.Position
-	// Pending reports whether CommitContext has anything to commit.
-	Pending() bool
-	CommitContext(ctx context.Context) error
 }
 
 // Writer produces records from what is written to it. It is used by one goroutine at a time.

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
@@ -66,8 +65,7 @@ func TestShareGroup(t *testing.T) {
 	s.appendForeign("queue", key, make([]byte, 15))
 	_, errGet := s.Get("queue")
 	_, errPosition := s.Position("queue", tp)
-	_, errOpen := s.Open("queue", s.partitions[tp], format.Values)
-	for i, err := range []error{errGet, errPosition, errOpen, s.Commit("queue", map[layout.TopicPartition]int64{tp: 0}), s.Delete("queue")} {
+	for i, err := range []error{errGet, errPosition, s.Commit("queue", map[layout.TopicPartition]int64{tp: 0}), s.Delete("queue")} {
 		if !errors.Is(err, ErrShareGroup) {
 			t.Errorf("operation %d: got %v, want %v", i, err, ErrShareGroup)
 		}

@@ -4,20 +4,20 @@ import (
 	"errors"
 
 	"klogfs/logstore/layout"
-	"klogfs/logstore/partition"
 )
 
 // Position is the position of a consumer group in a partition.
 type Position struct {
-	// Committed is what the group has committed. It is empty unless Known is set.
+	// Committed is what the group has committed. It is empty if there is no commit.
 	Committed Committed
-	Known     bool
 	// Next is the next offset that the group will read: the committed offset, or the log start
 	// offset if there is none or if the records below it were deleted.
 	Next int64
 	// Lag is the number of offsets from the committed one up to the end of the log. As in Kafka, it includes
 	// deleted records, and those behind an open transaction. If nothing is committed, it counts from Next.
 	Lag int64
+	// Deleted is the number of offsets from the committed one up to the log start offset.
+	Deleted int64
 }
 
 // Position returns the position of a group in a partition.
@@ -26,31 +26,23 @@ func (g *Groups) Position(group string, tp layout.TopicPartition) (Position, err
 	if err != nil {
 		return Position{}, err
 	}
-	return g.position(group, p)
-}
-
-func (g *Groups) position(group string, p *partition.Log) (Position, error) {
 	all, err := g.Get(group)
 	if err != nil && !errors.Is(err, ErrUnknownGroup) || errors.Is(err, ErrNotConsumerGroup) {
 		return Position{}, err
 	}
-	return PositionIn(p.TopicPartition(), all, p.LogStartOffset(), p.EndOffset()), p.CheckOpen()
+	return PositionIn(tp, all, p.LogStartOffset(), p.EndOffset()), p.CheckOpen()
 }
 
 // PositionIn returns the position of a group with some commits in a partition whose log goes from start up to end.
 func PositionIn(tp layout.TopicPartition, commits map[layout.TopicPartition]Committed, start, end int64) Position {
 	c, known := commits[tp]
-	at := Position{Committed: c, Known: known, Next: min(max(c.Offset, start), end)}
+	at := Position{Committed: c, Next: min(max(c.Offset, start), end)}
 	at.Lag = end - at.Next
 	if known {
 		at.Lag = max(0, end-c.Offset)
+		at.Deleted = max(0, at.Next-c.Offset)
 	}
 	return at
-}
-
-// SameCommit reports whether two positions come from the same commit, or both from none.
-func (p Position) SameCommit(other Position) bool {
-	return p.Known == other.Known && p.Committed == other.Committed
 }
 
 // Lag is how far a group is behind.

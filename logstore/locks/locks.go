@@ -5,8 +5,6 @@ package locks
 
 // Locks of what a caller opened.
 type (
-	// GroupReaderMu orders the calls of a GroupReader.
-	GroupReaderMu [10]struct{}
 	// FollowerMu orders the calls of a Follower.
 	FollowerMu [10]struct{}
 	// TextFileMu is held during a call of a reader of a textfile.

@@ -107,23 +107,6 @@ func (d *Descriptor) ReadsOtherFile(thread ID, name string) bool {
 	return false
 }
 
-// closesOnExec reports whether a thread is known to have the file open, and only with O_CLOEXEC.
-func (d *Descriptor) closesOnExec(thread ID) bool {
-	fds, _ := listProc(thread.path("fdinfo")) // without them, nothing is known
-	found := false
-	for _, fd := range fds {
-		info, err := thread.info(fd)
-		if err != nil || !d.hasNumber(info.ino) {
-			continue
-		}
-		if info.flags&syscall.O_CLOEXEC == 0 {
-			return false
-		}
-		found = true
-	}
-	return found
-}
-
 func (d *Descriptor) hasNumber(ino uint64) bool {
 	return ino == d.Ino || d.ShownIno != nil && ino == d.ShownIno.Load()
 }

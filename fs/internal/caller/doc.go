@@ -6,7 +6,7 @@
 //	file.go        whether a close is the last one; descriptor.go finds the other descriptors
 //	killed.go      processes that a signal is ending; processes.go has those that work on a file
 //	signals.go     whether a signal asks a waiting caller to end
-//	program.go     which program runs, with its arguments.go; duckdb.go and syscall.go look closer
+//	program.go     which program runs, with its arguments.go; syscall.go tells the call in which it waits
 //	recent.go      what callers have lately done
 //
 // Nothing here may access a file in the mount: klogfs would wait for itself.

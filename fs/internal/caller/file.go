@@ -18,7 +18,7 @@ type File struct {
 	Opener, Process ID
 	// SharesNode is set if the opener has another open file that looks the same in /proc. Set it before the first close.
 	SharesNode bool
-	// Workers have written the unfinished text, or work on what was read. If one of them is killed, the close is no success.
+	// Workers have written the unfinished text. If one of them is killed, the close is no success.
 	// Other processes have only inherited the file.
 	Workers Processes
 
@@ -65,7 +65,7 @@ func Open(d Descriptor, opener ID, guess Guess) *File {
 	return f
 }
 
-// SetUser notes the thread that reads or writes.
+// SetUser notes the thread that writes.
 func (f *File) SetUser(thread ID) { f.user.Store(uint32(thread)) }
 
 // User returns the thread that used the file last.
@@ -110,7 +110,7 @@ func (f *File) killedOthers(thread ID, state State) error {
 	workers := f.Workers.Count()
 	isWorker := f.Workers.Has(thread)
 	if isWorker && state != LastClose && thread.Process() != f.Process {
-		f.shells.AddWithAncestors(thread.Process().relative("PPid"), f.Process)
+		f.shells.addWithAncestors(thread.Process().relative("PPid"), f.Process)
 	}
 	switch {
 	case workers == 0, workers == 1 && isWorker:

@@ -37,8 +37,8 @@ func (p *Processes) Add(thread ID) {
 	p.ids[p.processOf(thread)] = true
 }
 
-// AddWithAncestors also adds the ancestors of a thread, up to a process.
-func (p *Processes) AddWithAncestors(thread, last ID) {
+// addWithAncestors also adds the ancestors of a thread, up to a process.
+func (p *Processes) addWithAncestors(thread, last ID) {
 	if p.Has(thread) {
 		return
 	}

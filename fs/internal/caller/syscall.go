@@ -11,30 +11,18 @@ import (
 // ChecksAccess reports whether a thread is known to wait in a call like open(2) or access(2). The kernel may ask for a file's
 // attributes then, but only to check its mode.
 func (id ID) ChecksAccess() bool {
-	number, _, ok := id.systemCall()
+	number, ok := id.systemCall()
 	return ok && system.IsAccessCall(number)
 }
 
 // Splices reports whether a thread is known to wait in splice(2) or sendfile(2).
 func (id ID) Splices() bool {
-	number, _, ok := id.systemCall()
+	number, ok := id.systemCall()
 	return ok && system.IsSpliceCall(number)
 }
 
-// readSize returns how many bytes a thread has asked for in read(2) or pread(2), or false if that is unknown. The kernel
-// passes on at most 1 MiB at a time.
-func (id ID) readSize() (uint64, bool) {
-	const count = 2 // the index of the argument
-	number, args, ok := id.systemCall()
-	if !ok || !system.IsReadCall(number) || len(args) <= count {
-		return 0, false
-	}
-	size, err := strconv.ParseUint(args[count], 0, 64)
-	return size, err == nil
-}
-
 // systemCall returns the system call in which a thread waits, or false if klogfs may not see it.
-func (id ID) systemCall() (number int, args []string, ok bool) {
+func (id ID) systemCall() (number int, ok bool) {
 	for range 100 {
 		fields := strings.Fields(id.read("syscall"))
 		if len(fields) == 0 {
@@ -42,9 +30,9 @@ func (id ID) systemCall() (number int, args []string, ok bool) {
 		}
 		if fields[0] != "running" {
 			number, err := strconv.Atoi(fields[0])
-			return number, fields[1:], err == nil
+			return number, err == nil
 		}
 		time.Sleep(time.Millisecond) // it has sent its request, and is about to sleep
 	}
-	return 0, nil, false
+	return 0, false
 }

@@ -64,9 +64,6 @@ func IsAccessCall(number int) bool {
 	return runtime.GOARCH == "amd64" && (number == open || number == access)
 }
 
-// IsReadCall reports whether a number is that of read(2) or pread(2).
-func IsReadCall(number int) bool { return number == unix.SYS_READ || number == unix.SYS_PREAD64 }
-
 // IsSpliceCall reports whether a number is that of splice(2) or sendfile(2).
 func IsSpliceCall(number int) bool { return number == unix.SYS_SPLICE || number == unix.SYS_SENDFILE }
 

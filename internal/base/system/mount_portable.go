@@ -31,9 +31,6 @@ func IsDirMarked(*os.File) bool { return false }
 // IsAccessCall returns false, because the calls of other processes are unknown.
 func IsAccessCall(int) bool { return false }
 
-// IsReadCall returns false, like IsAccessCall.
-func IsReadCall(int) bool { return false }
-
 // IsSpliceCall returns false, like IsAccessCall.
 func IsSpliceCall(int) bool { return false }
 

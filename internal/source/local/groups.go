@@ -10,11 +10,6 @@ import (
 	"klogfs/logstore/layout"
 )
 
-func (s *Store) OpenGroup(_ context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (source.GroupReader, error) {
-	r, err := s.Store.OpenGroup(group, tp, f)
-	return source.NewGroupReader(r, func(commit func() error) error { return s.changeGroup(group, commit) }), err
-}
-
 func (s *Store) Groups(context.Context) ([]string, error) {
 	if err := s.Can.CheckComplete(layout.GroupsTopic); err != nil {
 		return nil, err

@@ -59,7 +59,7 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 		if err != nil {
 			return nil, err
 		}
-		all[tp] = groups.Committed{Offset: offset}
+		all[tp] = groups.Committed{Offset: offset, LeaderEpoch: -1}
 	}
 	if len(all) == 0 {
 		if _, err := os.Stat(m.path(tree.GroupsDir)); err != nil { // that must not look as if the group was deleted
@@ -80,8 +80,8 @@ func (m *Mount) readOffsets(dir string) (map[string]int64, error) {
 	names, err := readNames(m.path(dir)) // the mount may have been running since before an upgrade
 	for _, name := range names {
 		offset, err := tree.ReadNumber(m.path(dir, name, offsetFile))
-		if errors.Is(err, os.ErrNotExist) {
-			continue // deleted after it was listed
+		if errors.Is(err, os.ErrNotExist) || name == tree.StatusFile {
+			continue // nothing is committed there
 		}
 		if err != nil {
 			return nil, err

@@ -12,12 +12,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/textfile"
-	"klogfs/logstore/view"
 )
 
 // Groups returns the names of the consumer groups that have committed offsets, sorted. If some are denied, it returns
@@ -143,23 +140,28 @@ func (s *Store) Members(ctx context.Context, group string) (members map[logstore
 	return members, err
 }
 
+// groupState implements source.Abilities.GroupState.
+func (s *Store) groupState(ctx context.Context, group string) (state string, members int, err error) {
+	g, err := s.DescribeGroup(ctx, group)
+	if errors.Is(err, logstore.ErrUnknownGroup) {
+		return "Dead", 0, nil // Kafka's state of a group that doesn't exist
+	}
+	return g.State, len(g.Members), err
+}
+
 // GroupPosition returns the position of a group in a partition.
 func (s *Store) GroupPosition(ctx context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
 	p, err := s.partition(ctx, tp)
 	if err != nil {
 		return groups.Position{}, err
 	}
-	return p.groupPosition(ctx, group)
-}
-
-func (p *Partition) groupPosition(ctx context.Context, group string) (groups.Position, error) {
-	all, err := p.s.Group(ctx, group)
+	all, err := s.Group(ctx, group)
 	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, groups.ErrNotConsumerGroup) {
 		return groups.Position{}, err
 	}
 	var watermark int64
 	var asking errgroup.Group
-	if p.s.ReadsCommitted() { // the lag includes what waits for an open transaction
+	if s.ReadsCommitted() { // the lag includes what waits for an open transaction
 		asking.Go(func() (err error) {
 			watermark, err = p.highWatermark(ctx)
 			return err
@@ -168,44 +170,6 @@ func (p *Partition) groupPosition(ctx context.Context, group string) (groups.Pos
 	start, end, err := p.Bounds(ctx)
 	err = cmp.Or(asking.Wait(), err)
 	return groups.PositionIn(p.tp, all, start, max(end, watermark)), err
-}
-
-// OpenGroup returns a reader of the records that a group hasn't read yet.
-func (s *Store) OpenGroup(ctx context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (source.GroupReader, error) {
-	p, err := s.partition(ctx, tp)
-	if err != nil {
-		return nil, err
-	}
-	at, err := p.groupPosition(ctx, group)
-	if err != nil {
-		return nil, err
-	}
-	return source.NewGroupReader(groups.NewReader(subscription{p, group}, at, textfile.OpenText(p.text(f, view.From(at.Next)))), nil), nil
-}
-
-// subscription implements groups.Subscription.
-type subscription struct {
-	p     *Partition
-	group string
-}
-
-// Writable implements groups.Subscription.
-func (s subscription) Writable() bool { return s.p.s.Writable() }
-
-// StableEnd implements groups.Subscription.
-func (s subscription) StableEnd() (int64, error) { return s.p.state().end, nil }
-
-// Advance implements groups.Subscription. Kafka can't compare and commit in one step, so it misses a commit that is made
-// at the same moment.
-func (s subscription) Advance(ctx context.Context, from groups.Position, to int64) (groups.Position, error) {
-	now, err := s.p.groupPosition(ctx, s.group)
-	if err != nil || !now.SameCommit(from) {
-		return from, err
-	}
-	if err := s.p.s.commit(ctx, s.group, []cluster.GroupOffset{s.p.groupOffset(to)}); err != nil {
-		return from, err
-	}
-	return s.p.groupPosition(ctx, s.group)
 }
 
 func (p *Partition) groupOffset(offset int64) cluster.GroupOffset {
