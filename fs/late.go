@@ -8,7 +8,7 @@ import (
 	"klogfs/internal/base/timelimit"
 )
 
-// If klogfs can't see that a close(2) is the last one, the record, commit or setting takes effect just after it. The program's
+// If klogfs can't see that a close(2) is the last one, the record or setting takes effect just after it. The program's
 // next call must not overtake that. So everything that shows or uses the state of a topic begins with one of these methods.
 
 // awaitClosed waits for the files of a topic that were just closed, until the caller is terminated.

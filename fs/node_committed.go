@@ -113,9 +113,6 @@ func (n *committedNode) enterLag(ctx context.Context, out *fuse.EntryOut) (*gofs
 // Readdir lists the offset, if one was committed, and the lag, if the partition exists. The views
 // aren't listed: otherwise a program that reads all files of the mount would read each log once more for each group.
 func (n *committedNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
-	if err := n.m.awaitClosed(ctx, n.tp.Topic); err != nil {
-		return nil, toErrno(err)
-	}
 	var entries []fuse.DirEntry
 	if _, err := n.committed(ctx); err == nil {
 		entries = append(entries, entry(nameOffset, n.fileID(kindCommittedOffset))) // first: rm -r removes it before the lag

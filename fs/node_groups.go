@@ -51,9 +51,6 @@ func hasNoCommits(err error) bool {
 
 // awaitGroups waits until the groups and their commits are known, or the caller is terminated.
 func (n *dirNode) awaitGroups(ctx context.Context) syscall.Errno {
-	if err := n.m.awaitClosed(ctx, kernel.AllTopics); err != nil {
-		return toErrno(err)
-	}
 	return toErrno(kernel.UntilTerminated(ctx, n.m.store.AwaitGroups))
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )

@@ -74,7 +74,7 @@ func TestSeekInDirectories(t *testing.T) {
 		{"raw", -1},
 		{"raw/plain-0", -1},
 		{"groups", 1},
-		{"groups/g", 2},
+		{"groups/g", 5},
 		{"groups/g/plain-0", 2},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -24,7 +24,7 @@ func TestEverydayPrograms(t *testing.T) {
 	for _, name := range []string{"records.jsonl", "offset/1000..749000", "decoded.jsonl", "time/2020-01-01...tsv"} {
 		views = append(views, viewOfDisk(t, logs, name))
 	}
-	views = append(views, viewsOfStore(t, logs, "p-0/records.tsv", "groups/g/p-0/values")...)
+	views = append(views, viewsOfStore(t, logs, "p-0/records.tsv", "groups/g/p-0/unread")...)
 	everyday.Compare(t, views, 7) // the test with a broker runs all commands, on smaller views
 }
 

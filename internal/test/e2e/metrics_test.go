@@ -35,7 +35,7 @@ func metricNames(text []byte) map[string]bool {
 func scrape(t *testing.T) []byte {
 	t.Helper()
 	point := mount(t, "--create", "-c", "offsets.topic.num.partitions=1", t.TempDir())
-	mustRun(t, point, "mkdir a-0 && echo x > a-0/write && cat groups/g/a-0/values && ! cat nosuch")
+	mustRun(t, point, "mkdir a-0 && echo x > a-0/write && echo 1 > groups/g/a-0/offset && ! cat nosuch")
 	text, err := os.ReadFile(filepath.Join(point, "metrics"))
 	if err != nil {
 		t.Fatal(err)

@@ -88,7 +88,7 @@ func TestOpenTransactionOfStoppedSource(t *testing.T) {
 		}
 		checkOutput(t, point, "wc -c < p-0/values; wc -c < topics/p/values", strings.Repeat(fmt.Sprintln(len(b.acknowledged())), 2))
 		checkOutput(t, point, "cat p-0/offset/3; test -e p-0/offset/1 || echo ' only'", "v3 only")
-		checkOutput(t, point, "cat groups/g/p-0/unread groups/g/p-0/values groups/g/p-0/lag", fmt.Sprint("v0\nv0\n", b.end))
+		checkOutput(t, point, "cat groups/g/p-0/unread groups/g/p-0/lag", fmt.Sprint("v0\n", b.end))
 		checkOutput(t, point, "klogfs follow --from earliest --until now p-0", "v0")
 		checkOutput(t, point, "klogfs cat --isolation read_uncommitted . p", testbatch.Lines(0, b.end, "v"))
 	})

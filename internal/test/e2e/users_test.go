@@ -37,15 +37,15 @@ func TestOtherUsers(t *testing.T) {
 		{"--allow-other", member, "cat u-0/values raw/u-0/*.log", ""},
 		{"--allow-other", member, "echo a > u-0/write", "Permission denied"},
 		{"--allow-other", stranger, "mkdir topics/v", "Permission denied"},
-		{"--allow-other", stranger, "cat groups/g/u-0/values && ! cat groups/g/u-0/offset 2>/dev/null", ""}, // reading commits no offset for a stranger
+		{"--allow-other", stranger, "cat groups/g/u-0/unread groups/g/status.json", ""},
 		{"--allow-other", stranger, "echo 1 > groups/g/u-0/offset", "Permission denied"},
-		{"--allow-other", owner, "cat groups/g/u-0/values && cat groups/g/u-0/offset", ""},
+		{"--allow-other", owner, "echo 1 > groups/g/u-0/offset && cat groups/g/u-0/offset", ""},
 		{"--allow-other", stranger, "echo retention.ms=1 > topics/u/config", "Permission denied"},
 		{"--allow-other --umask 027", member, "cat u-0/values", ""},
 		{"--allow-other --umask 027", stranger, "cat u-0/values", "Permission denied"},
 		{"--allow-other --umask 002", member, "echo b > u-0/write", ""},
 		{"--allow-other --umask 002", stranger, "echo b > u-0/write", "Permission denied"},
-		{"--allow-other --umask 002", member, "cat groups/h/u-0/values && cat groups/h/u-0/offset && echo flush.ms=1 > topics/u/config", ""},
+		{"--allow-other --umask 002", member, "echo 1 > groups/h/u-0/offset && cat groups/h/u-0/offset && echo flush.ms=1 > topics/u/config", ""},
 		{"--allow-other --umask 0", stranger, "echo c > u-0/write", ""},
 		{"--allow-other --umask 0", stranger, "mkdir topics/w && echo cleanup.policy=compact > topics/w/config && echo v > topics/w/keys/k && rm topics/w/keys/k", ""},
 		// A copy can set times, which the kernel lets only an owner do. The user gets no other right with that.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,14 +65,15 @@ func TestForeignGroups(t *testing.T) {
 func checkForeignGroups(m *mount, source string) {
 	t := m.t
 	t.Helper()
-	for dir, want := range map[string]string{"groups": "odd", "groups/odd": "t-0"} {
-		if entries, err := os.ReadDir(m.path(dir)); err != nil || len(entries) != 1 || entries[0].Name() != want {
+	for dir, want := range map[string][]string{"groups": {"odd"}, "groups/odd": {"status.json", "t-0"}} {
+		entries, err := os.ReadDir(m.path(dir))
+		if err != nil || !slices.EqualFunc(entries, want, func(e os.DirEntry, name string) bool { return e.Name() == name }) {
 			t.Errorf("%s has %v, want %s: %v", dir, entries, want, err)
 		}
 	}
 	checkEqual(t, "lag", m.read("groups/odd/t-0/lag"), []byte("6\n"))
 	m.read("metrics")
-	for _, file := range []string{"lag", "offset", "values"} {
+	for _, file := range []string{"lag", "offset", "unread"} {
 		m.checkRefused(m.tryRead("groups/queue/t-0/"+file), syscall.ENOTSUP, "share group")
 	}
 	for _, source := range []string{source, "--mount=" + m.point} {

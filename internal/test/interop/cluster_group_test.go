@@ -48,13 +48,15 @@ func testClusterActiveGroup(t *testing.T, c *testCluster) {
 	id, _ := member.GroupMetadata()
 	described, _ := runProgram(t, 0, klogfsBinary(t), "groups", "--describe", "--group", group, "kafka://"+c.seeds[0])
 	checkContains(t, "the group's description", described, id+" /127.0.0.1 ")
+	for _, want := range []string{`"state": "Stable"`, `"members": 1`, `"consumerId": "` + id + `"`, `"lag": 99`} {
+		checkContains(t, "the group's status", string(m.read("groups", group, "status.json")), want)
+	}
 	described, _ = runProgram(t, 0, klogfsBinary(t), "topic", "describe", "--topic", topic, "--mount", m.point)
 	checkContains(t, "the topic's description", described, "ReplicationFactor: 3")
 	m.checkRefused(m.echo(dir+"/offset", "50"), syscall.EBUSY, reason)
 	m.checkRefused(syscall.Unlink(m.path(dir, "offset")), syscall.EBUSY, reason)
 	m.checkRefused(syscall.Rmdir(m.path(dir)), syscall.EBUSY, reason)
 	m.checkRefused(syscall.Rmdir(m.path("groups", group)), syscall.EBUSY, reason)
-	m.tryRead(dir + "/values") // without a member, this would commit
 	for _, source := range sources {
 		checkContains(t, "the message of klogfs groups", reset(1, source, 60), reason)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 
 	"klogfs/internal/test/everyday"
@@ -37,12 +36,11 @@ func TestEverydayPrograms(t *testing.T) {
 	mirror := c.newMirror("--topic", "long")
 	mirror.once()
 
-	var groups atomic.Int64
-	view := func(source string, path func() string) everyday.View {
-		v := everyday.View{Name: source + "/" + path(), Plain: filepath.Join(t.TempDir(), filepath.Base(path()))}
+	view := func(source, path string) everyday.View {
+		v := everyday.View{Name: source + "/" + path, Plain: filepath.Join(t.TempDir(), filepath.Base(path))}
 		v.Mount = func(t *testing.T, use func(string)) {
 			m := newMount(t, source)
-			use(m.path(path()))
+			use(m.path(path))
 			m.umount()
 		}
 		v.Mount(t, func(path string) {
@@ -52,12 +50,11 @@ func TestEverydayPrograms(t *testing.T) {
 		})
 		return v
 	}
-	fixed := func(path string) func() string { return func() string { return path } }
 	everyday.Compare(t, []everyday.View{
-		view(c.sourceURL(), fixed("plain-0/values")),
-		view(c.sourceURL(), fixed("zstd-0/records.jsonl")),
-		view(mirror.dir, fixed("long-0/values")),
-		view(c.sourceURL(), fixed("zstd-0/offset/1000..99000")),
-		view(c.sourceURL(), func() string { return fmt.Sprintf("groups/g%d/plain-0/values", groups.Add(1)) }),
+		view(c.sourceURL(), "plain-0/values"),
+		view(c.sourceURL(), "zstd-0/records.jsonl"),
+		view(mirror.dir, "long-0/values"),
+		view(c.sourceURL(), "zstd-0/offset/1000..99000"),
+		view(c.sourceURL(), "groups/g/plain-0/unread"),
 	}, 1)
 }

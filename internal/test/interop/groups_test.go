@@ -33,8 +33,8 @@ func TestGroupsAreKafkas(t *testing.T) {
 	b.Stop()
 
 	m := newMount(t, b.LogDir(), "--adopt")
-	checkEqual(t, `unread values of group "broker"`, m.read("groups", "broker", "r-0", "values"), numbers(4, 10))
-	checkEqual(t, `lag of group "broker" after the read`, m.read("groups", "broker", "r-0", "lag"), []byte("0\n"))
+	checkEqual(t, `unread values of group "broker"`, m.read("groups", "broker", "r-0", "unread"), numbers(4, 10))
+	checkEqual(t, `lag of group "broker"`, m.read("groups", "broker", "r-0", "lag"), []byte("6\n"))
 	for _, group := range []string{"mount", "a%2Fb c"} {
 		if err := os.WriteFile(m.path("groups", group, "r-1", "offset"), []byte("7\n"), 0o644); err != nil {
 			t.Fatal(err)
@@ -53,7 +53,7 @@ func TestGroupsAreKafkas(t *testing.T) {
 
 	b.Start()
 	out := string(k.Run(t, groupCommand, "--bootstrap-server", b.Addr(), "--describe", "--all-groups"))
-	for _, want := range []string{"broker r 0 10 10 0", "mount r 1 7 10 3"} {
+	for _, want := range []string{"broker r 0 4 10 6", "mount r 1 7 10 3"} {
 		if !slices.Contains(groupRows(out), want) {
 			t.Errorf("ConsumerGroupCommand does not print %q:\n%s", want, out)
 		}

@@ -98,6 +98,7 @@ func (j jsonDescriber) seeStore(m *mount) {
 	j.t.Helper()
 	defer m.stop()
 	j.seeStatus(m, "state")
+	j.see("groups/<group>/status.json", m.read("groups/billing/status.json"))
 	j.see("<partition>/schema/<id>", m.read("typed-0/schema/1"))
 	follow, err := os.Open(m.path("typed-0/follow.jsonl"))
 	check(j.t, err)

@@ -53,8 +53,8 @@ const unlistedNames = `activity.json sizes
 
 // storeNames has more such names for a store.
 const storeNames = `topics/state/keys topics/state/keys/late topics/state/keys/key%2F1 typed-0/schema/1 raw/klogfs.json
-groups/billing groups/billing/<topic>-0/values groups/billing/<topic>-0/records.jsonl groups/billing/<topic>-0/decoded.jsonl
-groups/new/<topic>-0/values`
+groups/billing groups/billing/status.json groups/new/<topic>-0/unread
+groups/billing/<topic>-0/unread groups/billing/<topic>-0/unread.jsonl groups/billing/<topic>-0/unread.decoded.jsonl`
 
 // pathDescriber adds the facts about the mount of a source.
 type pathDescriber struct {

@@ -142,5 +142,5 @@ func fillGroups(t *testing.T, m *mount) {
 	m.write("groups/a%2Fb c/plain-0/offset", "70\n")
 	m.write("groups/deleted/lz4-0/offset", "1\n")
 	check(t, os.Remove(m.path("groups/deleted/lz4-0/offset")))
-	m.read("groups/reader/snappy-0/values") // commits
+	m.write("groups/reader/snappy-0/offset", "latest\n")
 }

@@ -147,9 +147,8 @@ assert status()["inotify"] and not children()
 Path(f"{IN}/groups/g/t-0/offset").write_text("0\n")
 until(lambda: os.path.exists("mnt/groups/g/t-0/offset"))
 
-for name in "t-0/values", "t-0/records.jsonl", "t-0/offset/1..", "t-0/offset/0..1000", "t-0/time/-1h..", "groups/g/t-0/values":
+for name in "t-0/values", "t-0/records.jsonl", "t-0/offset/1..", "t-0/offset/0..1000", "t-0/time/-1h..", "groups/g/t-0/unread":
     check_view("t", "mnt/" + name)
-assert Path("mnt/groups/g/t-0/offset").read_text() == "0\n", "an event has committed"
 
 create_large("large")
 check_view("large", "mnt/large-0/records.tsv")
