@@ -27,6 +27,11 @@ run cat demo-0/offset/2.json
 echo "# Find the newest record, and the first one of the last minute:"
 run readlink demo-0/offset/latest
 run readlink demo-0/time/-1m
+echo "# Give a group's unread records to a command. They are committed if it succeeds:"
+run klogfs consume --group counters . demo -- wc -l
+echo "# Or set the group's next offset yourself. Reading a file never commits:"
+run 'echo 5 > groups/counters/demo-0/offset'
+run cat groups/counters/demo-0/unread
 echo "# See the files that a Kafka broker would have on its disk:"
 run ls -l raw/demo-0/
 

@@ -164,7 +164,7 @@ func TestCookbookOnCluster(t *testing.T) {
 	shell := newKafkaClient(t, b.Addr()).newPageShell(t.TempDir(), " data log", " kafka://"+b.Addr()+" log")
 	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Cookbook", "Instead of kcat and Kafka's scripts",
 		"Produce JSON with a field as the key", "Produce headers, tombstones and binary values",
-		"Replay a range into another topic")...)
+		"Run a worker", "Replay a range into another topic")...)
 	shell.MustRun(t, console.Example{Command: `for t in _schemas payments-dlq; do mkdir log/topics/$t; cat ` + fixture.Root(t) +
 		`/examples/schemas/${t%-dlq}.jsonl >> log/$t-0/write.jsonl; done; mkdir log/topics/payments`})
 	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Repair a dead letter")...)
