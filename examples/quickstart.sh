@@ -9,6 +9,7 @@ listen=127.0.0.1:0 # a free port
 . "$(dirname "$0")/common.sh"
 
 # --- the example -------------------------------------------------------------
+PATH=$(dirname "$klogfs"):$PATH
 run() { echo "\$ $*"; (cd "$mnt" && bash -c "$*"); echo; }
 
 echo "The store $work/data is mounted on $mnt."

@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,37 +28,61 @@ func (n *groupNode) idStatus() gofs.StableAttr {
 	return namedInode(syscall.S_IFREG, 0, kindCommittedLag, n.group, tree.StatusFile)
 }
 
-// enterStatus looks up status.json. Its content takes a batch from each partition, so it is made only when a program needs it.
+// enterStatus looks up status.json.
 func (n *groupNode) enterStatus(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	lookup := func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-		return n.enterFile(ctx, n.idStatus(), n.status, out)
-	}
 	n.m.fileAttr(&out.Attr, unknownSize, n.m.started)
-	return n.NewInode(ctx, &groupStatusNode{pendingNode{node: node{m: n.m}, lookup: lookup}}, n.m.nodes.unique(n.idStatus())), 0
+	return n.NewInode(ctx, &groupStatusNode{node: node{m: n.m}, of: n}, n.m.nodes.unique(n.idStatus())), 0
 }
 
-// groupStatusNode is a group's status.json. It gets its content at the first open or stat.
-type groupStatusNode struct{ pendingNode }
+// groupStatusNode is a group's status.json. Its content takes a batch from each partition. So unlike a contentNode, it gets that
+// only at the first open or stat. Each lookup returns a new node.
+type groupStatusNode struct {
+	node
+	of   *groupNode
+	made atomic.Pointer[content]
+}
 
 // Getattr returns the attributes. Behind a network, programs that only show the size, such as ls, get an estimate.
-func (n *groupStatusNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+func (n *groupStatusNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	const estimate = 1 << 20
-	isCostly := n.found.Load() == nil && (n.m.info.Slow() || n.m.isBucket)
+	isCostly := n.made.Load() == nil && (n.m.info.Slow() || n.m.isBucket)
 	if isCostly && !n.m.opts.ExactSizes && kernel.Thread(ctx).Program().Use == caller.Lists {
 		n.m.fileAttr(&out.Attr, estimate, time.Now())
 		return 0
 	}
-	return n.pendingNode.Getattr(ctx, f, out)
+	c, err := n.content(ctx)
+	n.m.fileAttr(&out.Attr, int64(len(c.data)), c.modified)
+	return n.m.errno("stat", n.Path(nil), err)
 }
 
-// status returns the content of status.json.
-func (n *groupNode) status(request context.Context) (content, error) {
+// Open opens the file for reading.
+func (n *groupStatusNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
+		return nil, 0, n.denied()
+	}
+	c, err := n.content(ctx)
+	if err != nil {
+		return nil, 0, n.m.errno("open", n.Path(nil), err)
+	}
+	return &contentHandle{c}, fuse.FOPEN_DIRECT_IO, 0
+}
+
+// content returns the same content each time.
+func (n *groupStatusNode) content(request context.Context) (content, error) {
+	if c := n.made.Load(); c != nil {
+		return *c, nil
+	}
 	n.m.awaitClosedBriefly(request, kernel.AllTopics)
-	st, err := abandonable(request, n.m, n.describe)
+	st, err := abandonable(request, n.m, n.of.describe)
 	if err != nil {
 		return content{}, err
 	}
-	return n.m.json(st, time.Now())
+	c, err := n.m.json(st, time.Now())
+	if err != nil {
+		return content{}, err
+	}
+	n.made.CompareAndSwap(nil, &c)
+	return *n.made.Load(), nil
 }
 
 func (n *groupNode) describe(ctx context.Context) (groupStatus, error) {
