@@ -26,7 +26,7 @@ var declaredDocuments = map[string]struct {
 	"<partition>/status.json":       {fields: "exactSizes logEndOffset"},
 	"<partition>/newest.json":       {fields: "valueBytes offset", isList: true},
 	"<partition>/schema/<id>":       {fields: "schemaType schema error"},
-	"groups/<group>/status.json":    {fields: "partitions members state group"},
+	"groups/<group>/status.json":    {fields: "members partitions state group"},
 	"mirror: status.json":           {fields: "caughtUp partitions"},
 	"mirror: cluster.json":          {fields: "outdated acls"},
 	"mirror: mirror.json":           {fields: "groupsTopicId lastMissed"},
