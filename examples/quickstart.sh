@@ -9,6 +9,7 @@ listen=127.0.0.1:0 # a free port
 . "$(dirname "$0")/common.sh"
 
 # --- the example -------------------------------------------------------------
+PATH=$(dirname "$klogfs"):$PATH
 run() { echo "\$ $*"; (cd "$mnt" && bash -c "$*"); echo; }
 
 echo "The store $work/data is mounted on $mnt."
@@ -27,6 +28,11 @@ run cat demo-0/offset/2.json
 echo "# Find the newest record, and the first one of the last minute:"
 run readlink demo-0/offset/latest
 run readlink demo-0/time/-1m
+echo "# Give a group's unread records to a command. They are committed if it succeeds:"
+run klogfs consume --group counters . demo -- wc -l
+echo "# Or set the group's next offset yourself. Reading a file never commits:"
+run 'echo 5 > groups/counters/demo-0/offset'
+run cat groups/counters/demo-0/unread
 echo "# See the files that a Kafka broker would have on its disk:"
 run ls -l raw/demo-0/
 
