@@ -128,6 +128,8 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 		return n.enterQuery(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, name), n.openOffsets, out)
 	case tree.CommitFile:
 		return n.enterCommit(ctx, out)
+	case tree.ExpiresFile:
+		return n.enterExpires(ctx, out)
 	}
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
@@ -161,6 +163,15 @@ func (n *groupNode) openOffsets(ctx context.Context) (gofs.FileHandle, error) {
 	}
 	c, err := n.m.json(offsets, n.m.started)
 	return &contentHandle{c}, err
+}
+
+// enterExpires looks up tree.ExpiresFile.
+func (n *groupNode) enterExpires(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	if n.m.can.GroupExpires == nil {
+		return nil, syscall.ENOENT
+	}
+	expires := func(ctx context.Context) (any, error) { return n.m.can.GroupExpires(ctx, n.group) }
+	return n.enterReport(ctx, namedInode(syscall.S_IFREG, 0, kindCommittedOffset, n.group, tree.ExpiresFile), expires, out)
 }
 
 // partitions returns the group's commits, and all partitions of their topics, sorted.

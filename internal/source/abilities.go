@@ -31,6 +31,8 @@ type Abilities struct {
 	SetAside func() ([]byte, error)
 	// GroupState returns Kafka's name for the state of a consumer group, and the number of its members.
 	GroupState func(ctx context.Context, group string) (state string, members int, err error)
+	// GroupExpires reports whether the cluster will delete the offsets of a group, whatever is committed.
+	GroupExpires func(ctx context.Context, group string) (bool, error)
 	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.
 	TopicEnds func(ctx context.Context, topic string) ([]tree.End, error)
 	// ListedSize can take the place of a text's Announce if the size is only shown, and would be an estimate anyway. It reports

@@ -99,6 +99,22 @@ func (m *Mount) Members(context.Context, string) (map[logstore.TopicPartition]so
 	return nil, nil
 }
 
+// GroupExpires reports whether the mount's cluster will delete the offsets of a group, whatever is committed.
+func (m *Mount) GroupExpires(_ context.Context, group string) (expires bool, _ error) {
+	dir, err := groupDir(group)
+	if err != nil || !m.isCluster() {
+		return false, err
+	}
+	if _, err := os.Stat(m.path(dir)); errors.Is(err, os.ErrNotExist) {
+		return false, nil // the first commit says why the mount can't have this group
+	}
+	err = tree.ReadJSON(m.path(dir, tree.ExpiresFile), &expires)
+	if errors.Is(err, os.ErrNotExist) {
+		return false, fmt.Errorf("%s has been mounted since before an upgrade: mount it again", m.name)
+	}
+	return expires, err
+}
+
 // CommitOffsets implements source.GroupAdmin.
 func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
 	dir, err := groupDir(group)

@@ -111,7 +111,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	s.Monitor = &activity.Monitor{Started: s.started, Logs: s.sampleLogs, Commits: s.groupOffsets}
 	s.Can = source.Abilities{
 		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
-		TopicEnds: s.topicEnds, GroupState: s.groupState, AfterTopicChange: s.catalog.afterDeletion.Add,
+		TopicEnds: s.topicEnds, GroupState: s.groupState, GroupExpires: s.GroupExpires, AfterTopicChange: s.catalog.afterDeletion.Add,
 		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced, KnownEnd: knownEnd, PollEnds: s.pollEnds,
 		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: s.newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
 	}

@@ -73,6 +73,10 @@ const OffsetsFile = ".offsets"
 // CommitFile is a hidden file beside it. Each line has offsets in the same form, which it commits together.
 const CommitFile = ".commit"
 
+// ExpiresFile is a hidden file beside it, in the mount of a cluster. It has true if Kafka will delete the group's offsets, whatever
+// is committed.
+const ExpiresFile = ".expires"
+
 // MostCommitBytes is the length of the longest line of CommitFile.
 const MostCommitBytes = 1 << 20
 

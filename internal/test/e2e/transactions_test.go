@@ -208,7 +208,7 @@ func TestTransactionLeftInStore(t *testing.T) {
 	mustRun(t, dir, mounted("--create", "mkdir mnt/t-0 mnt/t-1; cd mnt/t-0; echo a > write; cat ../../left > write.batch; echo b > write"))
 	checkOutput(t, dir, mounted("--read-only", "cat values"), "a\nb")
 	checkOutput(t, dir, mounted("", "cat values ../topics/t/values; cat ../../marker > write.batch; wc -l < values"), "a\na\n3")
-	checkOutput(t, dir, "rm -r data/t-1; klogfs cat --group g --commit data t 2>&1 | grep -c 'the store lacks t-1'; ls -d data/t-*", "1\ndata/t-0")
+	checkOutput(t, dir, "rm -r data/t-1; klogfs cat --group g --commit data t 2>&1 > out | grep -c 'the store lacks t-1'; ls -d data/t-*", "1\ndata/t-0")
 }
 
 func readNext(t *testing.T, f *os.File, want string) {

@@ -1,4 +1,4 @@
-"""klogfs cat --commit loses no record, however it ends."""
+"""klogfs cat --commit-on-read loses no record, however it ends."""
 import json
 import os
 import shlex
@@ -13,10 +13,11 @@ from common import KIND, start, status, stop, until
 
 SOURCE = sys.argv[1]
 TOPIC = "mounted" if SOURCE == "mnt" else "direct"
+NOWHERE = os.open(os.devnull, os.O_WRONLY)
 
 
 def command(group: str, *flags: str) -> list[str]:
-    return ["klogfs", "cat", "--group", TOPIC + group, "--commit", *flags, SOURCE, TOPIC]
+    return ["klogfs", "cat", "--group", TOPIC + group, "--commit-on-read", *flags, SOURCE, TOPIC]
 
 
 def cat(group: str, *flags: str) -> "subprocess.CompletedProcess[str]":
@@ -90,7 +91,7 @@ os.remove("cut")
 
 # A signal ends the command while the cluster doesn't answer.
 if KIND == "cluster":
-    process = follow("stuck", stdout=subprocess.DEVNULL, env={**os.environ, "KLOGFS_MIN_TIME_LIMIT": "1s"})
+    process = follow("stuck", stdout=NOWHERE, env={**os.environ, "KLOGFS_MIN_TIME_LIMIT": "1s"})
     until(lambda: sum(offsets("stuck")) == ALL)
     stop(os.environ["SERVER"])
     process.terminate()
@@ -111,7 +112,7 @@ assert numbers(Path("out").read_text()) == list(range(ALL + 1))
 # It says how many records were deleted.
 Path(f"mnt/{TOPIC}-1/log-start-offset").write_text("107\n")
 result = cat("file", "-n", "1", "-p", "1")
-assert numbers(result.stdout) == [107 * 4 + 1] and "missed up to 100 records" in result.stderr, result
+assert numbers(result.stdout) == [107 * 4 + 1] and "missed up to 100 records" in result.stderr and result.returncode == 2, result
 
 # A group with a member is refused.
 server = os.environ["SOURCE"].removeprefix("kafka://") if KIND == "cluster" else status()["listen"]["address"]
@@ -124,7 +125,7 @@ assert result.returncode == 2 and not result.stdout and "has active members" in 
 member.terminate()
 
 # The offsets of a deleted topic must not get to the next one.
-process = follow("gone", stdout=subprocess.DEVNULL)
+process = follow("gone", stdout=NOWHERE)
 until(lambda: sum(offsets("gone")) == ALL)
 os.rmdir(f"mnt/topics/{TOPIC}")
 os.mkdir(f"mnt/topics/{TOPIC}")
