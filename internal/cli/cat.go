@@ -27,7 +27,7 @@ func catCommand() *cli.Command {
 		ArgsUsage: "SOURCE [TOPIC|GLOB]...",
 		Description: `  klogfs cat kafka://broker:9092 orders
   klogfs cat --since -1h --grep tea --json /var/lib/kafka/data 'order*'
-  klogfs cat --follow --group shipper --commit --where '.value.qty > 1' /mnt/log orders >> large.jsonl
+  klogfs cat --group report --commit --where '.value.qty > 1' /mnt/log orders >> large.jsonl
 
 Reads all partitions of the topics. Only commits change anything. SOURCE is kafka://HOST:PORT, a mount point, log directories or
 s3://BUCKET/PREFIX. A TIME looks like 14:00, 2026-12-17T14:00, 15m or today, and is local unless it has a zone. A REGEXP is

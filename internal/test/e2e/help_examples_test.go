@@ -115,8 +115,8 @@ func (s *exampleSite) stop() {
 }
 
 var (
-	endlessExample = regexp.MustCompile(`^klogfs (mount|serve|mirror .*kafka://|top |follow|cat .*(--follow|-f)\b)`)
-	endingFlag     = regexp.MustCompile(` (--daemon|--once|--until|-n|--count|--)( |$)`)
+	endlessExample = regexp.MustCompile(`^klogfs (mount|serve|mirror .*kafka://|top |follow|(cat|consume) .*(--follow|-f)\b)`)
+	endingFlag     = regexp.MustCompile(` (--daemon|--once|--until|-n|--count)( |$)|^klogfs (mount|serve) .* -- `)
 	// workingExample matches what an endless example prints once it does its job.
 	workingExample = regexp.MustCompile(`mounted on|serving on|caught up|tea|orders +\S`)
 )
