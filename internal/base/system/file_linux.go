@@ -184,3 +184,18 @@ func CreateInMemory(label string) (*os.File, error) {
 	}
 	return file, nil
 }
+
+// OpenToLend opens a file of CreateInMemory for reading from its start, so that IsLent can tell when all readers have closed it.
+func OpenToLend(file *os.File) (*os.File, error) {
+	return os.Open(fmt.Sprintf("/proc/self/fd/%d", file.Fd()))
+}
+
+// IsLent reports whether a process may still have a file of OpenToLend open.
+func IsLent(file *os.File) bool {
+	probe, err := OpenToLend(file)
+	if err != nil {
+		return true
+	}
+	_, err = unix.FcntlInt(probe.Fd(), unix.F_SETLEASE, unix.F_WRLCK) // only a file's single user gets this lease
+	return errors.Join(err, probe.Close()) != nil
+}

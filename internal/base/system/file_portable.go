@@ -5,6 +5,7 @@ package system
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -65,3 +66,18 @@ func StartWriteback(int) {}
 
 // CreateInMemory creates a private file without a name in the temporary directory, because POSIX has none in memory.
 func CreateInMemory(label string) (*os.File, error) { return CreateUnlinked("", label) }
+
+// OpenToLend returns another descriptor of a file of CreateInMemory, and moves both to its start.
+func OpenToLend(file *os.File) (*os.File, error) {
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
+	fd, err := unix.FcntlInt(file.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), file.Name()), nil
+}
+
+// IsLent returns true, because POSIX can't tell whether a process still has a file of OpenToLend open.
+func IsLent(*os.File) bool { return true }

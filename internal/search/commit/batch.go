@@ -3,7 +3,6 @@ package commit
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 
 	"klogfs/internal/base/system"
@@ -18,30 +17,58 @@ type Batch struct {
 	Name string
 	// Text has the lines. It is at its start.
 	Text *os.File
+	// file has the same lines, and can be written.
+	file *os.File
 }
 
 // batchText collects the lines of the next batch.
-type batchText struct{ file *os.File }
+type batchText struct {
+	file *os.File
+	size int64
+	// spare may have the file of an earlier batch. Overwriting its memory is much faster than getting new memory.
+	spare chan *os.File
+}
 
 // Write implements io.Writer.
 func (t *batchText) Write(lines []byte) (n int, err error) {
 	if t.file == nil {
-		if t.file, err = system.CreateInMemory("klogfs-batch"); err != nil {
+		if t.file, err = t.nextFile(); err != nil {
 			return 0, fmt.Errorf("create the file for a batch: %w", err)
 		}
 	}
-	return t.file.Write(lines)
+	n, err = t.file.WriteAt(lines, t.size)
+	t.size += int64(n)
+	return n, err
 }
 
-// take returns the file with the lines so far, which the caller must close.
+func (t *batchText) nextFile() (*os.File, error) {
+	select {
+	case file := <-t.spare:
+		return file, nil
+	default:
+		return system.CreateInMemory("klogfs-batch")
+	}
+}
+
+// take returns the file with the lines so far, which the caller must close or give back.
 func (t *batchText) take() (*os.File, error) {
 	if _, err := t.Write(nil); err != nil { // a format may print nothing for a record
 		return nil, err
 	}
 	file := t.file
+	err := file.Truncate(t.size)
 	t.file = nil
-	_, err := file.Seek(0, io.SeekStart)
+	t.size = 0
 	return file, err
+}
+
+// giveBack keeps a file for a later batch, unless a process that the command has left may still read it.
+func (t *batchText) giveBack(file *os.File) {
+	if len(t.spare) == cap(t.spare) || system.IsLent(file) {
+		discard(file)
+		return
+	}
+	t.spare <- file
 }
 
 // discard closes a file that may be nil.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"time"
 
+	"klogfs/internal/base/system"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
@@ -46,7 +48,7 @@ func Consume(ctx context.Context, opts Options, work Work, run SearchFunc) error
 	defer stopSearch()
 	c := &consumer{
 		committer: newCommitter(opts), work: work, names: batchNames{work.Topics, map[string]string{}},
-		batches: make(chan Batch), searching: searching, due: offsets{},
+		text: batchText{spare: make(chan *os.File, 1)}, batches: make(chan Batch), searching: searching, due: offsets{},
 	}
 	opts.Group.Tracker = c
 	opts.Group.Batches = &search.Batches{Records: work.Records, Bytes: BatchBytes, End: c.end}
@@ -61,8 +63,10 @@ func Consume(ctx context.Context, opts Options, work Work, run SearchFunc) error
 	err := c.handleAll(committing)
 	stopSearch()
 	for b := range c.batches {
-		discard(b.Text)
+		discard(b.file)
 	}
+	close(c.text.spare)
+	discard(<-c.text.spare)
 	if err != nil {
 		return err
 	}
@@ -91,7 +95,7 @@ func (c *consumer) Track(tp logstore.TopicPartition) func(size int, next int64) 
 func (c *consumer) end(ctx context.Context, printed search.Batch) (err error) {
 	b := Batch{Batch: printed}
 	if b.Records > 0 {
-		b.Text, err = c.text.take()
+		b.file, err = c.text.take()
 	}
 	if err == nil {
 		select {
@@ -101,7 +105,7 @@ func (c *consumer) end(ctx context.Context, printed search.Batch) (err error) {
 			err = ctx.Err()
 		}
 	}
-	discard(b.Text)
+	discard(b.file)
 	return err
 }
 
@@ -130,17 +134,12 @@ func (c *consumer) handleAll(ctx context.Context) error {
 }
 
 // handle does the work for a batch, and commits it. Empty batches wait for the next commit, because a filter can make thousands.
-func (c *consumer) handle(ctx context.Context, b Batch) (err error) {
+func (c *consumer) handle(ctx context.Context, b Batch) error {
 	if b.Records == 0 {
 		c.due[b.TopicPartition] = b.Next
 		return nil
 	}
-	defer discard(b.Text)
-	b.Name, err = c.names.of(ctx, b.Batch, c.offsetOf(b.TopicPartition))
-	if err != nil {
-		return err
-	}
-	if err := c.work.Do(b); err != nil {
+	if err := c.do(ctx, &b); err != nil {
 		return err
 	}
 	c.due[b.TopicPartition] = b.Next
@@ -148,6 +147,21 @@ func (c *consumer) handle(ctx context.Context, b Batch) (err error) {
 		return fmt.Errorf("the batch %s has succeeded, but may not be committed: %s", b.Name, err.Error()) // it must not pass for a signal
 	}
 	return nil
+}
+
+// do names a batch, and gives it to the work.
+func (c *consumer) do(ctx context.Context, b *Batch) (err error) {
+	defer c.text.giveBack(b.file)
+	b.Name, err = c.names.of(ctx, b.Batch, c.offsetOf(b.TopicPartition))
+	if err != nil {
+		return err
+	}
+	b.Text, err = system.OpenToLend(b.file)
+	if err != nil {
+		return fmt.Errorf("open the file of a batch: %w", err)
+	}
+	defer discard(b.Text)
+	return c.work.Do(*b)
 }
 
 // commitDue returns once the commit is confirmed, so that the next batch has the right name.

@@ -16,7 +16,7 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 export LC_ALL=C
 partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none} fill=${FILL:-kcat}
-trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep topic mount mirror files produce keyless write tsv restore disk}
+trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep consume topic mount mirror files produce keyless write tsv restore disk}
 delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
 # The name of the current result, and the klogfs that is measured.
 name='' binary=''
@@ -24,6 +24,7 @@ name='' binary=''
 declare -A titles=(
 	[cat]="\`klogfs cat\`"
 	[grep]="\`klogfs cat --grep\`"
+	[consume]="\`klogfs consume\`"
 	[topic]="\`cat topics/orders/values\`"
 	[mount]="\`cat orders-*/values\`"
 	[mirror]="\`mirror --once\`"
@@ -128,6 +129,7 @@ consume_to_file() {
 	sync "$work/copy"
 }
 cat_values() { cat "$cluster"/orders-*/values; }
+as_new_group() { with_peak "$binary" consume --group "$SRANDOM" "kafka://$addr" orders -- cat; }
 append() { cat "$1" >"$cluster/topics/new/$2"; }
 
 copy_files() {
@@ -145,6 +147,7 @@ finish_copy() {
 
 klogfs_cat() { reads sorted with_peak "$binary" cat "kafka://$addr" orders; }
 klogfs_grep() { reads matches with_peak "$binary" cat --grep "$pattern" "kafka://$addr" orders; }
+klogfs_consume() { reads sorted as_new_group; }
 klogfs_disk() { reads sorted with_peak "$binary" cat "$work/backup" orders; }
 klogfs_topic() { in_mount reads sorted cat "$cluster/topics/orders/values"; }
 klogfs_mount() { in_mount reads sorted cat_values; }
@@ -170,7 +173,7 @@ klogfs_files() {
 run_peer() {
 	name=$trip.$row.peer
 	case $row in
-	cat | topic | mount | disk) reads sorted consume ;;
+	cat | consume | topic | mount | disk) reads sorted consume ;;
 	grep) reads matches consume_matches ;;
 	keyless | write) writes warmed "$name" franz_go new produce "$codec" <"$input" ;;
 	produce | tsv | restore) writes warmed "$name" franz_go new keyed "$codec" <"$keyed" ;;
