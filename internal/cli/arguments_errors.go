@@ -63,6 +63,9 @@ func (l commandLine) unknownFlag(name string) error {
 	if near := nearestFlag(l.command, name); near != "" {
 		return usage("unknown flag %s: did you mean %s?", dashed(name), dashed(near))
 	}
+	if command == "consume" && len(l.afterDashes()) == 0 {
+		return usage("unknown flag %s: if it is for your command, put -- before that", dashed(name))
+	}
 	return usage("unknown flag %s", dashed(name))
 }
 

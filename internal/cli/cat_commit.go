@@ -28,9 +28,9 @@ func checkCommitFlag(c *cli.Context) error {
 	case !commits(c):
 		return refuseFlags(c, "needs --commit", "force")
 	case !c.IsSet("group"):
-		return usage("--commit needs --group with the name of a consumer group, which may be new")
+		return usage("committing needs --group with the name of a consumer group, which may be new")
 	}
-	return refuseFlags(c, "can't be combined with --commit, because the group would never get the records that it skips",
+	return refuseFlags(c, "can't be combined with commits, because the group would never get the records that it skips",
 		"count", "tail", "latest", "offset", "since", "until")
 }
 
@@ -47,7 +47,8 @@ func checkCommitOutput(c *cli.Context) error {
 			"or with > /dev/null to drop them")
 	case out.piped && !c.Bool("commit-on-read"):
 		return usage("--commit can't tell whether the reader of a pipe or a socket succeeds: use klogfs consume -- COMMAND, " +
-			"which commits when the command has succeeded; for a log shipper that starts klogfs itself, give --commit-on-read")
+			"which commits when the command has succeeded; for a log shipper that starts klogfs itself, give --commit-on-read, " +
+			"which loses what the reader takes and then drops")
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -51,11 +50,5 @@ func checkExpiry(c *cli.Context, o openSearch, group *search.Group) error {
 
 // sourceWords returns the source with the flags of its login, for a command that the user can copy.
 func sourceWords(c *cli.Context, from open.Address) string {
-	words := []string{usertext.ShellPath(from.String())}
-	for _, given := range lineOf(c).flags {
-		if given.name == "command-config" || given.name == "connect-to" {
-			words = append(words, dashed(given.name), usertext.ShellWord(given.value))
-		}
-	}
-	return strings.Join(words, " ")
+	return usertext.ShellPath(from.String()) + loginArguments(c)
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -67,6 +68,10 @@ func Run(args []string, stdout, stderr io.Writer) int {
 	stderr = protect(stderr)
 	if len(args) == 2 && args[1] == touch.Argument {
 		return exitCode(serveTouches(stdout), "klogfs", stderr)
+	}
+	if len(args) == 2 && args[1] == daemon.WatcherArgument {
+		daemon.Watch(os.Stdin)
+		return 0
 	}
 	if _, err := timelimit.Min(); err != nil {
 		return exitCode(err, "klogfs", stderr)

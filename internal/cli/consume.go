@@ -62,6 +62,7 @@ func consumeAction(c *cli.Context) error {
 	if out.worker, err = daemon.FindWorker(words); err != nil {
 		return errors.New(err.Error()) // with the exit code of any other failure
 	}
+	defer out.worker.Close()
 	ctx, stop := out.worker.UntilSignal(c.Context)
 	defer stop()
 	c.Context = ctx
@@ -95,7 +96,12 @@ func offsetsOf(b commit.Batch) string {
 }
 
 // explainFailedBatch says how to find a poison record, and how to skip it.
-func explainFailedBatch(c *cli.Context, o openSearch, b commit.Batch, failed error) error {
+func explainFailedBatch(c *cli.Context, o openSearch, b commit.Batch, failed *daemon.ExitError) error {
+	problem := fmt.Errorf("%s %w for the batch with %s, which is not committed, so the next run repeats it",
+		usertext.ShellWord(lineOf(c).afterDashes()[0]), failed, offsetsOf(b))
+	if failed.IsBrokenPipe() { // no record is at fault
+		return problem
+	}
 	from := sourceWords(c, o.from)
 	advice := "if a poison record is the cause, find it with --batch 1, and skip it with:"
 	next := "ITS_OFFSET_PLUS_1"
@@ -103,10 +109,13 @@ func explainFailedBatch(c *cli.Context, o openSearch, b commit.Batch, failed err
 		advice = "if its record is a poison record, save it and skip it with:"
 		next = fmt.Sprint(b.Next)
 	}
-	lines := []error{fmt.Errorf("%s %w for the batch with %s, which is not committed, so the next run repeats it; %s",
-		usertext.ShellWord(lineOf(c).afterDashes()[0]), failed, offsetsOf(b), advice)}
+	lines := []error{fmt.Errorf("%w; %s", problem, advice)}
 	if b.Records == 1 {
-		lines = append(lines, fmt.Errorf("  klogfs cat %s --topic %s -p %d -o %d..%d --json > poison.jsonl", from, b.Topic, b.Partition, b.From, b.Next))
+		save := from
+		if c.IsSet("isolation") {
+			save += " --isolation " + usertext.ShellWord(c.String("isolation"))
+		}
+		lines = append(lines, fmt.Errorf("  klogfs cat %s --topic %s -p %d -o %d..%d --json > poison.jsonl", save, b.Topic, b.Partition, b.From, b.Next))
 	}
 	return errors.Join(append(lines, fmt.Errorf("  klogfs groups %s --reset-offsets --group %s --topic %s:%d --to-offset %s --execute",
 		from, usertext.ShellWord(c.String("group")), b.Topic, b.Partition, next))...)

@@ -223,7 +223,11 @@ func restoreSelection(c *cli.Context, opts *restore.Options) string {
 
 // clusterArguments returns the arguments with which another command reaches the same cluster.
 func clusterArguments(c *cli.Context) string {
-	words := usertext.ShellWord(c.Args().Get(1))
+	return usertext.ShellWord(c.Args().Get(1)) + loginArguments(c)
+}
+
+// loginArguments returns the flags with which this command reaches its cluster, each after a space.
+func loginArguments(c *cli.Context) (words string) {
 	if c.IsSet("command-config") {
 		words += " --command-config " + usertext.ShellPath(c.String("command-config"))
 	}

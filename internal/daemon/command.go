@@ -28,6 +28,8 @@ const (
 type Command struct {
 	cmd *exec.Cmd
 	job job
+	// onStart may be nil.
+	onStart func(pid int)
 
 	mu sync.Mutex
 	// early is a signal that came before the start, or 0.
@@ -110,7 +112,14 @@ func (c *Command) Run(variables []string, log *slog.Logger) error {
 	if !started {
 		return err
 	}
-	defer tether(c.cmd.Process.Pid, c.job.ownGroup, log)()
+	release, err := system.Tether(c.cmd.Process.Pid, c.job.ownGroup)
+	defer release()
+	if err != nil && !errors.Is(err, syscall.ESRCH) {
+		log.Warn("if klogfs is killed, the children of the command will go on", slog.Any("cause", err))
+	}
+	if c.onStart != nil {
+		c.onStart(c.cmd.Process.Pid)
+	}
 	err = c.cmd.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -119,15 +128,6 @@ func (c *Command) Run(variables []string, log *slog.Logger) error {
 		return nil
 	}
 	return err
-}
-
-// tether is like system.Tether, and logs its error.
-func tether(pid int, ownGroup bool, log *slog.Logger) (release func()) {
-	release, err := system.Tether(pid, ownGroup)
-	if err != nil && !errors.Is(err, syscall.ESRCH) {
-		log.Warn("if klogfs is killed, the children of the command will go on", slog.Any("cause", err))
-	}
-	return release
 }
 
 func (c *Command) start(variables []string) (bool, error) {

@@ -34,6 +34,8 @@ func newJob() job {
 func (j job) signal(p *os.Process, sig syscall.Signal) {
 	fromKeyboard := sig == syscall.SIGINT || sig == syscall.SIGQUIT
 	switch {
+	case j.ownSession:
+		session(p.Pid).signal(sig)
 	case j.ownGroup:
 		_ = unix.Kill(-p.Pid, sig) // it may just have ended
 	case !fromKeyboard || !j.hasKeyboard(p):

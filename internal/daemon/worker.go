@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,13 +11,9 @@ import (
 	"os/signal"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
-
-// childrenWait is how long the children of a command may take to end, if the command itself has failed.
-const childrenWait = 5 * time.Second
 
 // ErrInterrupted is returned if a signal has come before a command had succeeded.
 var ErrInterrupted = fmt.Errorf("interrupted: %w", context.Canceled)
@@ -27,6 +24,8 @@ var ErrInterrupted = fmt.Errorf("interrupted: %w", context.Canceled)
 type Worker struct {
 	path  string
 	words []string
+	// watcher is nil before the first run.
+	watcher *watcher
 	// current is nil between two runs.
 	current atomic.Pointer[Command]
 	// first keeps the first signal. stop ends the context of UntilSignal.
@@ -34,7 +33,7 @@ type Worker struct {
 	stop  context.CancelFunc
 }
 
-// FindWorker looks for the program that the first word names.
+// FindWorker looks for the program that the first word names. The caller must call Close.
 func FindWorker(words []string) (*Worker, error) {
 	c, err := FindCommand(words)
 	if err != nil {
@@ -87,10 +86,7 @@ func (w *Worker) Run(input *os.File, variables []string, log *slog.Logger) error
 	w.current.Store(c)
 	var err error
 	if len(w.first) == 0 {
-		err = c.Run(variables, log)
-	}
-	if c.cmd.ProcessState != nil && (c.ExitCode() != 0 || w.isInterrupted()) {
-		endGroup(c.cmd.Process.Pid, len(w.first) > 0, log)
+		err = w.await(c, variables, log)
 	}
 	w.current.Store(nil)
 	switch {
@@ -105,22 +101,31 @@ func (w *Worker) Run(input *os.File, variables []string, log *slog.Logger) error
 	return nil
 }
 
-// endGroup ends the processes that a command has left, because they must not work beside the next run. They get SIGTERM unless they
-// have got a signal, and then some time.
-func endGroup(group int, hasSignal bool, log *slog.Logger) {
-	const pause = 10 * time.Millisecond
-	if unix.Kill(-group, 0) != nil {
-		return
-	}
-	defer tether(group, true, log)()
-	if !hasSignal {
-		_ = unix.Kill(-group, unix.SIGTERM) // they may just have ended
-	}
-	for end := time.Now().Add(childrenWait); unix.Kill(-group, 0) == nil; time.Sleep(pause) {
-		if time.Now().After(end) {
-			_ = unix.Kill(-group, unix.SIGKILL) // as above
-			return
+// await runs a command under the watcher. Unless it succeeds, all its processes end.
+func (w *Worker) await(c *Command, variables []string, log *slog.Logger) (err error) {
+	if w.watcher == nil {
+		if w.watcher, err = startWatcher(); err != nil {
+			return fmt.Errorf("start the process that watches the command: %w", err)
 		}
+	}
+	var lost error
+	c.onStart = func(pid int) { lost = w.watcher.watch(session(pid)) }
+	if err := c.Run(variables, log); err != nil || c.cmd.Process == nil {
+		return err
+	}
+	if c.ExitCode() != 0 || w.isInterrupted() {
+		session(c.cmd.Process.Pid).end(len(w.first) > 0)
+	}
+	if lost = cmp.Or(lost, w.watcher.watch(0)); lost != nil {
+		return fmt.Errorf("the process that watches the command was killed, so its batch isn't committed: run again: %w", lost)
+	}
+	return nil
+}
+
+// Close ends the watcher.
+func (w *Worker) Close() {
+	if w.watcher != nil {
+		w.watcher.stop()
 	}
 }
 
@@ -133,4 +138,10 @@ func (e *ExitError) Error() string {
 		return fmt.Sprintf("was killed by %s (exit code %d)", unix.SignalName(status.Signal()), exitSignal+int(status.Signal()))
 	}
 	return fmt.Sprintf("has failed with exit code %d", e.state.ExitCode())
+}
+
+// IsBrokenPipe reports whether the command has ended because its output has no reader.
+func (e *ExitError) IsBrokenPipe() bool {
+	status := e.state.Sys().(syscall.WaitStatus)
+	return status.Signal() == syscall.SIGPIPE || status.ExitStatus() == exitSignal+int(syscall.SIGPIPE)
 }

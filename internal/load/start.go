@@ -107,7 +107,7 @@ func (in *Input) peek(buf []byte, at int64) []byte {
 	if in.Size <= 0 {
 		return nil
 	}
-	if mounted, err := system.IsFUSE(in.path); mounted || err != nil { // reading a group's file commits
+	if mounted, err := system.IsFUSE(in.path); mounted || err != nil { // a read there can wait for a cluster, or for new records
 		return nil
 	}
 	f, err := openFile(in.path)

@@ -3,8 +3,12 @@
 package system
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -55,4 +59,20 @@ func Tether(pid int, ownGroup bool) (release func(), err error) {
 		return release, err
 	}
 	return release, set(unix.F_SETFL, unix.O_ASYNC)
+}
+
+// GroupsOfSession returns the process groups of a session's living processes.
+func GroupsOfSession(session int) (groups []int) {
+	paths, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
+	for _, path := range paths {
+		stat, _ := os.ReadFile(path) // the process may have ended
+		afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
+		var state string
+		var parent, group, ownSession int
+		_, err := fmt.Sscan(string(afterName), &state, &parent, &group, &ownSession)
+		if err == nil && ownSession == session && state != "Z" && !slices.Contains(groups, group) {
+			groups = append(groups, group)
+		}
+	}
+	return groups
 }

@@ -56,3 +56,11 @@ func Tether(pid int, ownGroup bool) (release func(), err error) {
 		_ = watcher.Wait()                // as above
 	}, nil
 }
+
+// GroupsOfSession returns only the first process group of a session, if it still exists, because POSIX can't list processes.
+func GroupsOfSession(session int) []int {
+	if unix.Kill(-session, 0) != nil {
+		return nil
+	}
+	return []int{session}
+}

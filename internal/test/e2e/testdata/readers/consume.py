@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from common import start, until
+from common import is_stopped, start, until
 
 SOURCE = sys.argv[1]
 PARTITIONS = 4
@@ -62,8 +62,15 @@ for ending, flags, code in (signal.SIGTERM, [], 1), (signal.SIGINT, [], 1), (sig
     assert committed("signal") == 0
     os.remove("ended")
 
-# The children of the command end with klogfs, also in a terminal, and also if only the command has failed.
-CHILD = "sh -c 'echo $$ > pid; exec sleep 600'"
+process = consume("signal", "echo $$ > pid; kill -STOP $$", stderr=subprocess.DEVNULL)
+stopped = Path("/proc", await_pid())
+until(lambda: is_stopped(stopped))
+process.terminate()
+assert process.wait(60) == 1
+
+# The children of the command end with klogfs, also in a terminal, and also if only the command has failed. timeout starts
+# a process group of its own.
+CHILD = "timeout 600 sh -c 'echo $$ > pid; exec sleep 600'"
 _, terminal = pty.openpty()
 for ending in signal.SIGKILL, signal.SIGTERM:
     process = start("setsid", "--ctty", "klogfs", "consume", "--group", "signal", SOURCE, "t", "--", "sh", "-c", f"{CHILD}; :", stdin=terminal)
