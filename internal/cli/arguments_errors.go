@@ -11,12 +11,11 @@ import (
 
 // commandsByTask has the right command for the words that other tools use for a task.
 var commandsByTask = map[string]string{
-	"consume": "cat SOURCE TOPIC",
-	"tail":    "cat --tail 10 --follow SOURCE TOPIC",
-	"grep":    "cat --grep REGEXP SOURCE TOPIC",
-	"ls":      "topic list SOURCE",
-	"lag":     "groups describe SOURCE GROUP",
-	"backup":  "mirror kafka://HOST:PORT BACKUP",
+	"tail":   "cat --tail 10 --follow SOURCE TOPIC",
+	"grep":   "cat --grep REGEXP SOURCE TOPIC",
+	"ls":     "topic list SOURCE",
+	"lag":    "groups describe SOURCE GROUP",
+	"backup": "mirror kafka://HOST:PORT BACKUP",
 }
 
 // unknownCommand returns the error for a line whose first argument should be a command.

@@ -161,7 +161,6 @@ func TestWrongCommandLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"frob -x":                          `unknown command "frob" (see klogfs --help)`,
 		"moutn a b":                        `unknown command "moutn": did you mean mount? (see klogfs --help)`,
-		"consume x":                        `unknown command "consume": use klogfs cat SOURCE TOPIC (see klogfs --help)`,
 		"tail -f x":                        `unknown command "tail": use klogfs cat --tail 10 --follow SOURCE TOPIC (see klogfs --help)`,
 		"grep":                             `unknown command "grep": use klogfs cat --grep REGEXP SOURCE TOPIC (see klogfs --help)`,
 		"ls":                               `unknown command "ls": use klogfs topic list SOURCE (see klogfs --help)`,

@@ -109,6 +109,8 @@ func candidates(ctx context.Context, commands []*cli.Command, r *complete.Reques
 		return l.flagWord(r.Word)
 	case len(before.command.Subcommands) > 0:
 		return subcommands(before)
+	case before.flagsEnded && before.command.Name == "consume":
+		return complete.Files(r.Word)
 	}
 	l.arguments = before.arguments
 	isSourceOptional := takesSource(l.command) && strings.HasPrefix(l.command.ArgsUsage, "[")

@@ -67,7 +67,8 @@ func TestCompleteFromDefinitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line, want := range map[string]string{
-		"co^":                                    "compact completion",
+		"co^":                                    "compact completion consume",
+		"consume m t -- data/b^":                 "data/b.log",
 		"_^":                                     "",
 		"-^":                                     "--help --version",
 		"topic ^":                                "alter create delete describe list",

@@ -95,8 +95,8 @@ var repeated = lazy.Regexp(`\.\.\.(\||$)`)
 
 // argumentCompleter returns the completer for argument i of a command, and reports whether its placeholder is known.
 func argumentCompleter(command *cli.Command, i int) (_ completer, known bool) {
-	own, _, _ := strings.Cut(command.ArgsUsage, " [-- ") // the words of another program follow
-	arguments := strings.Fields(own)
+	own, _, _ := strings.Cut(command.ArgsUsage, "-- ") // the words of another program follow
+	arguments := strings.Fields(strings.TrimSuffix(own, "["))
 	if n := len(arguments); i >= n {
 		if n == 0 || !repeated().MatchString(arguments[n-1]) {
 			return nothing, true

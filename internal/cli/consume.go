@@ -18,7 +18,7 @@ func consumeCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "consume",
 		Usage:     "give a group's unread records to a command, and commit if it succeeds",
-		ArgsUsage: "--group GROUP SOURCE [TOPIC|GLOB]... -- COMMAND [ARGUMENT]...",
+		ArgsUsage: "SOURCE [TOPIC|GLOB]... -- COMMAND...",
 		Description: `  klogfs consume --group mail kafka://broker:9092 orders -- wc -l
   klogfs consume --group export --json /mnt/log orders -- sh -c 'gzip > "$KLOGFS_BATCH.gz"'
   klogfs consume --group alert --follow --batch 1 --grep tea /mnt/log orders -- cat
@@ -29,7 +29,7 @@ is repeated has the same $KLOGFS_BATCH. SOURCE is kafka://HOST:PORT, a mount poi
 		Action:       consumeAction,
 		Flags: slices.Concat(
 			[]cli.Flag{
-				&cli.StringFlag{Name: "group", Usage: "read and commit for `GROUP`, which may be new"},
+				&cli.StringFlag{Name: "group", Usage: "read and commit for `GROUP`, which may be new (required)"},
 				&cli.Int64Flag{Name: "batch", Value: 100_000, Usage: "give the command at most `N` records at a time"},
 				followTopicsFlag(),
 				forceGroupFlag(),

@@ -1,4 +1,4 @@
-"""klogfs consume commits no batch after a signal, leaves no process behind, and exports each record once wherever it is killed."""
+"""klogfs consume commits no batch after a signal, leaves no process, and exports each record once wherever it is killed."""
 import json
 import os
 import pty
@@ -54,8 +54,8 @@ produce(range(ALL))
 
 # The command gets the signal, and its exit code 0 then commits nothing. That is the normal end only for a follower.
 GRACEFUL = "trap 'touch ended; exit 0' TERM INT; echo $$ > pid; while :; do sleep 0.01; done"
-for ending, flags, code in (signal.SIGTERM, [], 1), (signal.SIGINT, [], 1), (signal.SIGTERM, ["--follow"], 0):
-    process = consume("signal", GRACEFUL, *flags, stderr=subprocess.PIPE, preexec_fn=with_sigint)
+for ending, flag, code in (signal.SIGTERM, "--json", 1), (signal.SIGINT, "--json", 1), (signal.SIGTERM, "--follow", 0):
+    process = consume("signal", GRACEFUL, flag, stderr=subprocess.PIPE, preexec_fn=with_sigint)
     await_pid()
     process.send_signal(ending)
     assert process.wait(60) == code and process.stderr and b"not committed" in process.stderr.read()
@@ -73,7 +73,8 @@ assert process.wait(60) == 1
 CHILD = "timeout 600 sh -c 'echo $$ > pid; exec sleep 600'"
 _, terminal = pty.openpty()
 for ending in signal.SIGKILL, signal.SIGTERM:
-    process = start("setsid", "--ctty", "klogfs", "consume", "--group", "signal", SOURCE, "t", "--", "sh", "-c", f"{CHILD}; :", stdin=terminal)
+    words = ["klogfs", "consume", "--group", "signal", SOURCE, "t", "--", "sh", "-c", f"{CHILD}; :"]
+    process = start("setsid", "--ctty", *words, stdin=terminal)
     child = await_pid()
     process.send_signal(ending)
     process.wait(60)
