@@ -199,24 +199,26 @@ type openSearch struct {
 }
 
 func searchSource(ctx context.Context, c *cli.Context, o openSearch, opts search.Options, out *catOutput) (found int64, err error) {
-	in, schemas := o.in, o.schemas
-	if err := startAtGroup(c, in, &opts); err != nil {
+	if err := startAtGroup(c, o.in, &opts); err != nil {
 		return 0, err
 	}
 	if c.IsSet("max-messages") && opts.Limit == 0 {
 		return 0, nil
 	}
-	defer readSchemasFrom(c, schemas, in)()
-	pointToSetAside(c, in, &opts)
-	opts.Report, opts.Schemas, opts.SkipCorrupt, opts.Timeout = out.report, schemas, in.Info().SkipCorrupt, in.Info().Timeout
+	defer readSchemasFrom(c, o.schemas, o.in)()
+	pointToSetAside(c, o.in, &opts)
+	opts.Report = out.report
+	opts.Schemas = o.schemas
+	opts.SkipCorrupt = o.in.Info().SkipCorrupt
+	opts.Timeout = o.in.Info().Timeout
 	if !opts.Format.Decodes() && !opts.Filter.Decodes() && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))
 	}
-	if schemas.Serdes().HasFilesOnlyForOthers(opts.Topics.Has) {
+	if o.schemas.Serdes().HasFilesOnlyForOthers(opts.Topics.Has) {
 		out.report(errors.New("--decode names no file for these topics: correct the name before the ="))
 	}
 	run := func(ctx context.Context, to io.Writer) (err error) {
-		s := search.New(in, opts, to)
+		s := search.New(o.in, opts, to)
 		out.search.Store(s)
 		found, err = s.Run(ctx)
 		return err
@@ -226,7 +228,7 @@ func searchSource(ctx context.Context, c *cli.Context, o openSearch, opts search
 	} else {
 		err = run(ctx, out)
 	}
-	pointToDeletedTopic(c, in, err)
-	pointToBucket(c, in, out)
+	pointToDeletedTopic(c, o.in, err)
+	pointToBucket(c, o.in, out)
 	return found, err
 }
