@@ -67,7 +67,12 @@ func catRangeFlags() []cli.Flag {
 }
 
 func partitionsFlag() cli.Flag {
-	return &cli.GenericFlag{Name: "partition", Aliases: []string{"p"}, Value: &verbatim{}, Usage: "read only the partitions in `LIST`, such as 0,2 or 0-3"}
+	return &cli.GenericFlag{
+		Name:    "partition",
+		Aliases: []string{"p"},
+		Value:   &verbatim{},
+		Usage:   "read only the partitions in `LIST`, such as 0,2 or 0-3",
+	}
 }
 
 func limitFlag() cli.Flag {

@@ -66,7 +66,10 @@ func consumeAction(c *cli.Context) error {
 	ctx, stop := out.worker.UntilSignal(c.Context)
 	defer stop()
 	c.Context = ctx
-	_, _, err = commitUntilSignal(c, func(c *cli.Context) (int64, error) { return runSearch(ctx, c, opts, out) })
+	run := func(c *cli.Context) (int64, error) {
+		return runSearch(ctx, c, opts, out)
+	}
+	_, _, err = commitUntilSignal(c, run)
 	if errors.Is(err, search.ErrIncomplete) {
 		return &reportedError{exitFailed}
 	}
