@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/metalog"

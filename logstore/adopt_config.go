@@ -6,8 +6,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/properties"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/config"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/partition"
 )
 

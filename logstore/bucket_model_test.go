@@ -15,7 +15,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/logstore/disk/memdisk"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/partition"
 )
 

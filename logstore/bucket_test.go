@@ -10,7 +10,7 @@ import (
 
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

@@ -1,6 +1,6 @@
 package logstore
 
-import "klogfs/logstore/internal/inbucket"
+import "klogfs/logstore/inbucket"
 
 // Freeze makes the directory consistent, and keeps it so while snapshot runs. The caller must not append, truncate,
 // delete records or change topics meanwhile. The cleaner may run: Freeze waits only while it renames files. After an

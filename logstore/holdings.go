@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
-	"klogfs/internal/logstore/inventory"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )

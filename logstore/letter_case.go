@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/location"
-	"klogfs/internal/logstore/inventory"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 )
 

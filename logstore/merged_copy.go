@@ -9,8 +9,8 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/logstore/manifest"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/manifest"
 	"klogfs/logstore/raw"
 	"klogfs/logstore/segment"
 )

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/logstore/manifest"
 	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
@@ -19,6 +18,7 @@ import (
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/manifest"
 	"klogfs/logstore/raw"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/shifts"
 )
 
 // renumberViews gives the views of partitions other inode numbers than those of former partitions, which had the same

@@ -20,7 +20,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"

@@ -4,9 +4,9 @@ import (
 	"maps"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/logstore/inventory"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/metalog"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/logdir"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/logstore/election"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/metalog"

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"klogfs/internal/logstore/manifest"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/manifest"
 )
 
 // machine has the directories that are uploaded.

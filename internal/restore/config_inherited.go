@@ -6,8 +6,8 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/properties"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/config"
+	"klogfs/logstore/inventory"
 )
 
 // inheritedBy returns the values that a topic is known to have had besides the saved ones.

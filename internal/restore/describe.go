@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/logstore/inventory"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"

@@ -7,7 +7,7 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
-	"klogfs/internal/logstore/inventory"
+	"klogfs/logstore/inventory"
 )
 
 // describeFragment completes the contents of a directory in which a mirror has set aside records that the cluster has lost.

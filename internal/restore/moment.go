@@ -16,9 +16,9 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/txnstate"
 )
 
 // StepWait is the step of Options.Progress in which Run waits for a running mirror.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
+	"klogfs/logstore/txnstate"
 )
 
 // MoveReport says how far a target is from being the cluster of which the backup is a copy.

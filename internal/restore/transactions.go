@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txnstate"
 )
 
 // readTransactions reads what the coordinator of a store has left. If it was killed, a transaction may be committed in

@@ -11,13 +11,13 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/logstore/manifest"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/manifest"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/shifts"
 )
 
 // logCheck checks the files of one partition.

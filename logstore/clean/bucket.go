@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/segment"
 )
 

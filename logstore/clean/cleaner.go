@@ -15,7 +15,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"

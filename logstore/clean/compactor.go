@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/partition"
 )

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )

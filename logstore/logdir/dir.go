@@ -20,7 +20,7 @@ import (
 
 	"klogfs/internal/base/system"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/locks"
 )
 

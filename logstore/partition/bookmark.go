@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sort"
 
 	"klogfs/batch"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sort"
 
 	"klogfs/batch"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"

@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"klogfs/batch"
-	"klogfs/internal/logstore/manifest"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/manifest"
 	"klogfs/logstore/segment"
+	"klogfs/logstore/shifts"
 )
 
 // load opens the files of a partition. In our own log, it cuts off what a crash has left after the

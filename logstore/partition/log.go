@@ -14,7 +14,7 @@ import (
 	"klogfs/batch"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"

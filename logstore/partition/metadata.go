@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"klogfs/batch"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"klogfs/batch"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/shifts"
 )
 
 // RemoveOverlap removes the first of some batches that were fetched from the last offset of the log on, unless the

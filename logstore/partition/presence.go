@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/segment"

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/system"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

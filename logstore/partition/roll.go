@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/segment"
 )
 

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"klogfs/internal/base/location"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

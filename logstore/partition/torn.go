@@ -2,7 +2,7 @@ package partition
 
 import (
 	"klogfs/batch"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

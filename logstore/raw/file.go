@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/logstore/manifest"
 	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/manifest"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"klogfs/index"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

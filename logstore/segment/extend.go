@@ -8,7 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 )
 
 // TailRules contains what the log knows while a segment searches for its last valid batch.

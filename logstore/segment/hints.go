@@ -3,7 +3,7 @@ package segment
 import (
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 )
 
 // hints finds the index entries for the batches of a walk. The entries aren't validated: that would replace the very

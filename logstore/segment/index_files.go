@@ -7,7 +7,7 @@ import (
 
 	"klogfs/index"
 	"klogfs/logstore/files"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/location"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

@@ -11,7 +11,7 @@ import (
 	"klogfs/index"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/files"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"klogfs/index"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

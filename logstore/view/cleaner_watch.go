@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
+	"klogfs/logstore/shifts"
 )
 
 // cleanerWatch finds out where a cleaner has removed records, whether that is our own or a broker's. It is not safe for

@@ -11,7 +11,7 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/format"
-	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 

@@ -9,10 +9,10 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/base/system"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
+	"klogfs/logstore/shifts"
 )
 
 // lossWatch finds out whether a log has lost records that its views have shown. It is safe for concurrent use.

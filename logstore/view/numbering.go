@@ -7,8 +7,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/shifts"
 )
 
 // generation changes whenever text may have shifted. Each generation has its own views, so that the gaps of

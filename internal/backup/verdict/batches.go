@@ -5,8 +5,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/shifts"
 )
 
 // compareSpan looks for the cluster's batches in the backup. The backup may have more: only a cleaner leaves gaps in the

@@ -11,7 +11,7 @@ import (
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/inventory"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -6,9 +6,9 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

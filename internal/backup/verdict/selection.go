@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/source"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

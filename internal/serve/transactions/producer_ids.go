@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"klogfs/internal/base/system"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txnstate"
 )
 
 // producerIDs gives out IDs. If a producer got that of an earlier one, a log would acknowledge its first batches, and drop

@@ -8,10 +8,10 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/txnstate"
 )
 
 // recover reads the states, and continues each transaction where the last process has left it.

@@ -10,7 +10,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -18,6 +17,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txnstate"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }

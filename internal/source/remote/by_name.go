@@ -8,7 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/shifts"
+	"klogfs/logstore/shifts"
 )
 
 // Without topic IDs and leader epochs, nothing announces that a topic was created again or has lost records. Then the

@@ -9,8 +9,8 @@ import (
 
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/shifts"
 )
 
 // history keeps what the numbering of a partition's texts depends on.

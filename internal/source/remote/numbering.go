@@ -9,8 +9,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore"
+	"klogfs/logstore/shifts"
 )
 
 // recordCount finds out whether the cleaner has removed records. Nothing tells a client when it runs, so the records of a

@@ -16,12 +16,12 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/logstore/refused"
-	"klogfs/internal/logstore/shifts"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/shifts"
 )
 
 // endAge is how long an open file believes the known end of a log. If it asked each time, it would never reach the end

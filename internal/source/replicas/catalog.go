@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -17,7 +17,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
@@ -25,6 +24,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txnstate"
 )
 
 // sentOnce returns the offset of a batch of an idempotent producer in the topic a. Sent again, it must get the same one.
