@@ -70,15 +70,15 @@ linters:
           list-mode: lax
           files: ["**/internal/source/**", "**/internal/bucket/**", "!$test"]
           deny:
-            - {pkg: "klogfs/internal/mirror", desc: "features stand above the sources"}
-            - {pkg: "klogfs/internal/restore", desc: "features stand above the sources"}
+            - {pkg: "klogfs/internal/backup/mirror", desc: "features stand above the sources"}
+            - {pkg: "klogfs/internal/backup/restore", desc: "features stand above the sources"}
             - {pkg: "klogfs/internal/search", desc: "features stand above the sources"}
             - {pkg: "klogfs/internal/serve", desc: "features stand above the sources"}
         backups:
           list-mode: lax
-          files: ["**/internal/backup/**", "**/internal/restore/**", "!$test"]
+          files: ["**/internal/backup/**", "**/internal/backup/restore/**", "!$test"]
           deny:
-            - {pkg: "klogfs/internal/mirror", desc: "package backup reads what a mirror writes"}
+            - {pkg: "klogfs/internal/backup/mirror", desc: "package backup reads what a mirror writes"}
             - {pkg: "klogfs/internal/serve", desc: "package txnstate reads what a server writes"}
         commands:
           list-mode: lax
@@ -93,7 +93,7 @@ linters:
             - {pkg: "klogfs/internal/serve$", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/top", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/dump", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/restore$", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/backup/restore$", desc: "only cli puts fs, the daemon and the features together"}
         tests:
           list-mode: lax
           files: ["$all", "!**/internal/test/**", "!$test"]
@@ -197,7 +197,7 @@ linters:
         text: a log directory may be in a bucket
       - path: _test\.go
         text: a log directory may be in a bucket
-      - path: internal/restore/(target|dry_run|existing|logcopy/(writer|written|verify)|replay/(journal|notes|offsets|restored|rounds|scripts|state))\.go
+      - path: internal/backup/restore/(target|dry_run|existing|logcopy/(writer|written|verify)|replay/(journal|notes|offsets|restored|rounds|scripts|state))\.go
         text: a log directory may be in a bucket
       - path: internal/(serve/status_file|source/replicas/overlay)\.go
         text: a log directory may be in a bucket

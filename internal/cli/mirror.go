@@ -17,6 +17,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/mirror"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
@@ -27,7 +28,6 @@ import (
 	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/mirror"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"

@@ -16,6 +16,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/mirror"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
@@ -23,7 +24,6 @@ import (
 	"klogfs/internal/bucket/s3"
 	"klogfs/internal/bucket/spool"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/mirror"
 	"klogfs/logstore"
 )
 

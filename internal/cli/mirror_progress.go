@@ -6,9 +6,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"klogfs/internal/backup/mirror"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/mirror"
 )
 
 // showMirror calls run, and shows the progress of a mirror until it has caught up. A single run has done that only

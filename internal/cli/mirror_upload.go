@@ -10,9 +10,9 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/mirror"
 	"klogfs/internal/base/location"
 	"klogfs/internal/daemon"
-	"klogfs/internal/mirror"
 )
 
 // uploadAction is klogfs mirror DIR s3://BUCKET/PREFIX.

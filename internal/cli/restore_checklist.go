@@ -3,9 +3,9 @@ package cli
 import (
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/restore"
-	"klogfs/internal/restore/checklist"
-	"klogfs/internal/restore/replay"
+	"klogfs/internal/backup/restore"
+	"klogfs/internal/backup/restore/checklist"
+	"klogfs/internal/backup/restore/replay"
 )
 
 var checklistLabels = map[checklist.Kind]string{

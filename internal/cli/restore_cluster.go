@@ -16,14 +16,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/restore"
+	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/daemon"
-	"klogfs/internal/restore"
-	"klogfs/internal/restore/replay"
 	"klogfs/logstore/disk"
 )
 

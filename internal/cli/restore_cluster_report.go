@@ -11,9 +11,9 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/restore"
+	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/restore"
-	"klogfs/internal/restore/replay"
 )
 
 // printRound says what a restore into a running cluster has sent, or would send.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/restore"
-	"klogfs/internal/restore/checklist"
-	"klogfs/internal/restore/replay"
+	"klogfs/internal/backup/restore"
+	"klogfs/internal/backup/restore/checklist"
+	"klogfs/internal/backup/restore/replay"
 )
 
 // restoredTopic is the line of restore --json for a topic.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/restore"
+	"klogfs/internal/backup/restore/checklist"
+	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/restore"
-	"klogfs/internal/restore/checklist"
-	"klogfs/internal/restore/replay"
 )
 
 // restoreMoveFlags returns the flags of restore for moving to another cluster.

@@ -12,8 +12,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/restore"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/restore"
 )
 
 func noteDryRun(c *cli.Context) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/restore"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/restore"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/logstore"

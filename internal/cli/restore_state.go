@@ -8,10 +8,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/backup"
+	"klogfs/internal/backup/restore"
 	"klogfs/internal/base/location"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
-	"klogfs/internal/restore"
 	"klogfs/logstore/layout"
 )
 

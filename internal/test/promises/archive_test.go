@@ -18,9 +18,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"klogfs/internal/backup/aside"
+	"klogfs/internal/backup/restore/replay"
 	bucketformat "klogfs/internal/bucket/format"
 	"klogfs/internal/logstore/schemaids"
-	"klogfs/internal/restore/replay"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
