@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 	"klogfs/logstore/inventory"
 	"klogfs/logstore/partition"
@@ -57,7 +56,7 @@ func (a *adoption) configure(t *inventory.Topic) map[string]string {
 	values := a.brokerValues(own)
 	policy, policySet := values["cleanup.policy"]
 	policyKnown := described && policySet
-	guessed := !policyKnown && (t.HasState() || t.SeemsCompacted() && !properties.Compacts(policy))
+	guessed := !policyKnown && (t.HasState() || t.SeemsCompacted() && !config.Compacts(policy))
 	if guessed {
 		policy = "compact"
 		values["cleanup.policy"] = policy

@@ -9,7 +9,6 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -60,7 +59,7 @@ func (s *Store) tightensCleanup(named, old, next map[string]string) bool {
 	for key := range named {
 		was, is := before[key].Value, after[key].Value
 		isRetention := key == "retention.ms" || key == "retention.bytes"
-		if isRetention && properties.KeepsLess(is, was) || key == topicPolicyKey && addsPolicy(was, is) {
+		if isRetention && config.KeepsLess(is, was) || key == topicPolicyKey && addsPolicy(was, is) {
 			return true
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"time"
 
-	"klogfs/internal/kafka/properties"
+	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
 
@@ -93,14 +93,14 @@ func (m *Mirror) lateCompaction(name string, record layout.Topic, settings map[s
 		before = "delete"
 	}
 	isAlwaysCompacted := name == layout.GroupsTopic || name == layout.TransactionsTopic
-	if isAlwaysCompacted || properties.Compacts(before) || !properties.Compacts(settings[policyKey]) {
+	if isAlwaysCompacted || config.Compacts(before) || !config.Compacts(settings[policyKey]) {
 		return record.LateCompaction
 	}
 	return &layout.LateCompaction{Since: m.delayStart(), Before: before, Started: m.Choices().KeepsEarly() == 0}
 }
 
 func compactionWaits(record layout.Topic) bool {
-	return record.LateCompaction != nil && !record.LateCompaction.Started && properties.Compacts(record.Config[policyKey])
+	return record.LateCompaction != nil && !record.LateCompaction.Started && config.Compacts(record.Config[policyKey])
 }
 
 // PendingCompaction returns the change that has made a topic a compacted one, until it is undone or StartCompaction is called.
@@ -140,5 +140,5 @@ func (m *Mirror) mayCompact(name string) bool {
 	if compactionWaits(record) {
 		return m.s.opts.Clock().Sub(record.LateCompaction.Since) >= m.Choices().KeepsEarly()
 	}
-	return properties.Compacts(record.Config[policyKey])
+	return config.Compacts(record.Config[policyKey])
 }

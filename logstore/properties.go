@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/properties"
-	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -27,10 +25,10 @@ type serverProperties struct {
 }
 
 func newProperties(given config.Server, found map[*logdir.Dir]config.Server) *serverProperties {
-	saved := remembered.Longest(slices.Collect(maps.Values(found))...)
-	all := remembered.Without(saved, given)
+	saved := config.Remembered(slices.Collect(maps.Values(found))...)
+	all := config.NotGivenAgain(saved, given)
 	maps.Copy(all, given)
-	return &serverProperties{given: given, found: found, saved: saved, toSave: remembered.Longest(all), effective: all.InMilliseconds()}
+	return &serverProperties{given: given, found: found, saved: saved, toSave: config.Remembered(all), effective: all.InMilliseconds()}
 }
 
 // serverConfig returns the server properties that apply. The caller must not change them.
@@ -64,8 +62,8 @@ const (
 // keeps their records from retention, but would delete records of later topics. The next marker files save both changes at once.
 func (s *Store) passPolicyToTopics() {
 	p := s.properties.Load()
-	policy := remembered.Without(p.saved, p.given)[serverPolicyKey]
-	if !properties.Compacts(policy) {
+	policy := config.NotGivenAgain(p.saved, p.given)[serverPolicyKey]
+	if !config.Compacts(policy) {
 		return
 	}
 	for name, record := range s.catalog.records() {
@@ -79,7 +77,7 @@ func (s *Store) passPolicyToTopics() {
 	}
 	found := map[*logdir.Dir]config.Server{}
 	for d, saved := range p.found {
-		found[d] = remembered.Without(saved, config.Server{serverPolicyKey: policy})
+		found[d] = config.NotGivenAgain(saved, config.Server{serverPolicyKey: policy})
 	}
 	s.properties.Store(newProperties(p.given, found))
 }
@@ -105,7 +103,7 @@ func withPolicy(settings map[string]string, policy string) map[string]string {
 // next start, the cleaner would delete records of the others. So the store remembers only that the policy lacks delete.
 func (s *Store) limitSavedPolicy() {
 	p := *s.properties.Load()
-	if !s.opts.ByHand || !properties.Compacts(p.toSave[serverPolicyKey]) || properties.Compacts(p.saved[serverPolicyKey]) {
+	if !s.opts.ByHand || !config.Compacts(p.toSave[serverPolicyKey]) || config.Compacts(p.saved[serverPolicyKey]) {
 		return
 	}
 	for _, record := range s.catalog.records() {
@@ -121,8 +119,8 @@ func (s *Store) limitSavedPolicy() {
 // propertyNotices tells which properties apply although they weren't given, and which no longer do.
 func (s *Store) propertyNotices() (notices []string) {
 	p := s.properties.Load()
-	if recalled := remembered.Without(p.saved, p.given); len(recalled) > 0 {
-		notices = append(notices, "remembered from an earlier start, until given again: "+remembered.Text(recalled))
+	if recalled := config.NotGivenAgain(p.saved, p.given); len(recalled) > 0 {
+		notices = append(notices, "remembered from an earlier start, until given again: "+config.ListProperties(recalled))
 	}
 	if !s.Writable() {
 		return notices
@@ -131,8 +129,8 @@ func (s *Store) propertyNotices() (notices []string) {
 		notices = append(notices, "log.cleanup.policy=compact of an earlier start doesn't apply to new topics, "+
 			"and is now the own cleanup.policy of these: "+usertext.Summary(s.keptCompacted))
 	}
-	if forgotten := remembered.Without(p.saved, p.toSave); len(forgotten) > 0 {
-		notices = append(notices, "replaced by a value that keeps less, and no longer remembered: "+remembered.Text(forgotten))
+	if forgotten := config.NotGivenAgain(p.saved, p.toSave); len(forgotten) > 0 {
+		notices = append(notices, "replaced by a value that keeps less, and no longer remembered: "+config.ListProperties(forgotten))
 	}
 	if s.markersOutdated.Load() && !maps.Equal(p.saved, p.toSave) {
 		notices = append(notices, "warning: the disk is too full to remember the server properties: give them again at the next start")

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/logstore/schemaids"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -74,7 +73,7 @@ func (p *Partition) OpenRaw(name string) (*raw.Reader, error) {
 // RootFileNames are the names of the files that the root of a log directory can have.
 var RootFileNames = []string{
 	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.ClusterFile, layout.ProducersFile, layout.MarkerFile, layout.LogStartFile,
-	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, layout.HighWatermarkFile, layout.MirrorStatusFile, schemaids.File,
+	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, layout.HighWatermarkFile, layout.MirrorStatusFile, layout.SchemaIDsFile,
 }
 
 // RootFiles returns the names of the files at the root of the store's log directory. A file that can't be read is among
@@ -106,7 +105,7 @@ func (s *Store) rootFile(name string) (f RootContent, err error) {
 		f.Content = markAsCopy(f.Content)
 		return f, err
 	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile, name == layout.MirrorStatusFile,
-		name == layout.ProducersFile, name == schemaids.File:
+		name == layout.ProducersFile, name == layout.SchemaIDsFile:
 		return s.readRootFile(s.dirs[0], name)
 	case name == layout.CleanShutdownFile: // exists only if every log directory has it
 		for _, d := range s.dirs {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -313,10 +312,10 @@ func TestCopyHasHighestSchemaID(t *testing.T) {
 	dir := t.TempDir()
 	s := teststore.Open(t, dir, logstore.Options{ByHand: true})
 	teststore.NewTopic(t, s, "t", nil)
-	if err := schemaids.Write(disk.OS{}, []string{dir}, 7); err != nil {
+	if err := layout.WriteHighestSchemaID(disk.OS{}, []string{dir}, 7); err != nil {
 		t.Fatal(err)
 	}
-	if id, err := schemaids.Read(disk.OS{}, []string{beginCopy(t, s).dir}); id != 7 || err != nil {
+	if id, err := layout.ReadHighestSchemaID(disk.OS{}, []string{beginCopy(t, s).dir}); id != 7 || err != nil {
 		t.Errorf("the copy has the ID %d, %v", id, err)
 	}
 }

@@ -9,8 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/internal/kafka/properties"
-	"klogfs/internal/logstore/refused"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/keys"
@@ -35,7 +33,7 @@ type TopicLog struct {
 	producers []produce.Log // of parts
 	keyless   produce.Sticky
 
-	refused refused.Last
+	refused partition.LastRefused
 }
 
 // TopicLog returns a topic by name, or ErrUnknownTopic.
@@ -141,7 +139,7 @@ func (t *TopicLog) Compacted() bool {
 		return t.Config().Compact
 	}
 	const key = "cleanup.policy"
-	return properties.Compacts(t.s.clusterConfig(t.name)[key]) ||
+	return config.Compacts(t.s.clusterConfig(t.name)[key]) ||
 		slices.ContainsFunc(t.s.partitionsOf(t.name), func(p *Partition) bool { return p.log.EverCleaned() })
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/logstore/owner"
 	"klogfs/logstore/logdir"
 )
 
@@ -37,6 +36,6 @@ func (s *Store) checkWriter(dir string) bool {
 	if s.opts.HasWriter != nil {
 		return s.opts.HasWriter(dir)
 	}
-	locked, err := owner.HasLock(s.opts.Disk, dir)
+	locked, err := logdir.HasLock(s.opts.Disk, dir)
 	return locked || err != nil // in doubt, readers stop as Kafka's consumers do
 }

@@ -4,8 +4,8 @@ import (
 	"maps"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
 	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
@@ -65,7 +65,7 @@ func readMarker(store *logstore.Store) (map[string]layout.Topic, error) {
 	}
 	for name, record := range marker.Topics {
 		if len(marker.Properties) > 0 && !coordinator.IsStateTopic(name) {
-			record.Config = remembered.ForTopic(marker.Properties, record.Config)
+			record.Config = config.RememberedForTopic(marker.Properties, record.Config)
 			marker.Topics[name] = record
 		}
 	}

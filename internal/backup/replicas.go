@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/election"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/inventory"
@@ -97,11 +96,11 @@ func (b *bestReplicas) chooseAll(logs []*partition.Log) {
 
 // choose shows the best replica of a partition, and returns it.
 func (b *bestReplicas) choose(replicas []*partition.Log) *partition.Log {
-	candidates := make([]election.Candidate, len(replicas))
+	candidates := make([]partition.Candidate, len(replicas))
 	for i, log := range replicas {
-		candidates[i] = election.Describe(log)
+		candidates[i] = partition.AsCandidate(log)
 	}
-	best := replicas[election.Best(candidates)]
+	best := replicas[partition.BestCandidate(candidates)]
 	b.hidden[best.Env.Dir] = false
 	for _, c := range candidates {
 		if c.Log != best && (!c.Usable || c.Confirmed < c.End || c.End < c.Log.Durable()) {

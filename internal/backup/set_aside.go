@@ -8,13 +8,13 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/owner"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 )
 
 // SetAsideFrom returns what was set aside from a backup. If that was itself set aside, these are the other directories of its topic.
 func (m Medium) SetAsideFrom(dir string) ([]aside.Entry, error) {
-	root, ok := owner.Mirror(m.Disk(), dir)
+	root, ok := logdir.OwningMirror(m.Disk(), dir)
 	if !ok {
 		return aside.List(m.Disk(), dir)
 	}

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"klogfs/internal/backup/status"
-	"klogfs/internal/logstore/owner"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 )
 
 // InUse reports whether another process may write to one of some log directories. A directory's lock decides, and in a bucket the
@@ -25,9 +25,9 @@ func (m Medium) InUse(dirs []string) (inUse bool, doubt error) {
 
 func (m Medium) hasWriter(dir string) (bool, error) {
 	if !m.IsBucket() {
-		return owner.HasLock(m.Disk(), dir)
+		return logdir.HasLock(m.Disk(), dir)
 	}
-	s, err := status.Read(m.Disk(), owner.Dir(m.Disk(), dir)) // without one, no mirror has run
+	s, err := status.Read(m.Disk(), logdir.WritersDir(m.Disk(), dir)) // without one, no mirror has run
 	return err == nil && s.Running, nil
 }
 
@@ -38,7 +38,7 @@ func (m Medium) MayBeStalled(dir string) bool {
 		return false
 	}
 	var written status.Status
-	file, err := layout.ReadFile(m.Disk(), filepath.Join(owner.Dir(m.Disk(), dir), layout.MirrorStatusFile))
+	file, err := layout.ReadFile(m.Disk(), filepath.Join(logdir.WritersDir(m.Disk(), dir), layout.MirrorStatusFile))
 	if err == nil {
 		err = json.Unmarshal(file, &written)
 	}

@@ -14,7 +14,6 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/owner"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
@@ -24,6 +23,7 @@ import (
 	"klogfs/internal/source/tree"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 )
 
 // pointToSetAside warns if a search of a mirror would have found records that the cluster has deleted early.
@@ -146,7 +146,7 @@ func mirrorWithSchemas(d disk.FS, dirs []string, topic string) (root string, ok 
 	if len(dirs) != 1 {
 		return "", false
 	}
-	if root, ok = owner.Mirror(d, dirs[0]); !ok {
+	if root, ok = logdir.OwningMirror(d, dirs[0]); !ok {
 		return "", false
 	}
 	_, err := d.Stat(filepath.Join(dirs[0], layout.TopicPartition{Topic: topic}.String()))

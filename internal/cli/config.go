@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 )
 
@@ -56,7 +55,7 @@ func readServerConfig(c *cli.Context, file string) (config.Server, error) {
 	}
 	all = config.Normalize(all)
 	server := config.Server{}
-	known := slices.Concat(config.ServerKeys(), properties.UnreadKeys())
+	known := slices.Concat(config.ServerKeys(), config.UnreadKeys())
 	warnings := 0
 	ofBroker := false
 	for _, key := range slices.Sorted(maps.Keys(all)) {
@@ -65,7 +64,7 @@ func readServerConfig(c *cli.Context, file string) (config.Server, error) {
 			server[key] = all[key]
 			continue
 		}
-		if properties.IsUnread(key) {
+		if config.IsUnread(key) {
 			ofBroker = true
 			continue
 		}

@@ -8,13 +8,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 )
 
 // judge returns the objection to a broker's property that a store doesn't read, or nil.
-func judge(c *cli.Context, key, value string) *properties.Objection {
-	return properties.Judge(key, value, properties.Flags{
+func judge(c *cli.Context, key, value string) *config.Objection {
+	return config.JudgeUnread(key, value, config.ServerFlags{
 		AllowDelete:          c.Bool("allow-delete") || c.Bool("temporary") && !c.IsSet("allow-delete"),
 		AnyReplicationFactor: c.Bool("any-replication-factor"),
 	})
@@ -24,7 +23,7 @@ func judge(c *cli.Context, key, value string) *properties.Objection {
 // klogfs won't do, it warns, or returns an error.
 func dropUnread(c *cli.Context, given map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(given)) {
-		if !properties.IsUnread(key) {
+		if !config.IsUnread(key) {
 			continue
 		}
 		objection := judge(c, key, given[key])
@@ -49,7 +48,7 @@ func warnOfUnread(c *cli.Context, file string, all map[string]string) {
 	}
 	keysByAdvice := map[string][]string{}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if !properties.IsUnread(key) {
+		if !config.IsUnread(key) {
 			continue
 		}
 		objection := judge(c, key, all[key])
@@ -65,9 +64,9 @@ func warnOfUnread(c *cli.Context, file string, all map[string]string) {
 
 // dropOtherAssignors leaves out a broker's own assignors, which are Java classes.
 func dropOtherAssignors(c *cli.Context, file string, server config.Server) {
-	list, set := server[properties.ConsumerAssignors]
-	if set && config.ValidateServer(config.Server{properties.ConsumerAssignors: list}) != nil {
-		warn(c, "%s: ignoring %s: klogfs has only uniform and range", file, properties.ConsumerAssignors)
-		delete(server, properties.ConsumerAssignors)
+	list, set := server[config.ConsumerAssignors]
+	if set && config.ValidateServer(config.Server{config.ConsumerAssignors: list}) != nil {
+		warn(c, "%s: ignoring %s: klogfs has only uniform and range", file, config.ConsumerAssignors)
+		delete(server, config.ConsumerAssignors)
 	}
 }

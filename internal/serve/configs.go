@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 )
 
@@ -50,7 +49,7 @@ func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 
 // withInertKeys adds the keys that a broker lists for a topic, although they have no effect in klogfs.
 func withInertKeys(values map[string]config.Value) map[string]config.Value {
-	for _, key := range properties.InertKeys {
+	for _, key := range config.InertKeys {
 		if _, set := values[key.Name]; !set {
 			values[key.Name] = config.Value{Value: key.Default, Source: config.SourceDefault}
 		}
@@ -60,7 +59,7 @@ func withInertKeys(values map[string]config.Value) map[string]config.Value {
 
 // serverKeyFor is like config.ServerKeyFor, but also knows those keys.
 func serverKeyFor(topicKey string) string {
-	if inert := properties.FindInertKey(topicKey); inert != nil {
+	if inert := config.FindInertKey(topicKey); inert != nil {
 		return inert.ServerKey
 	}
 	return config.ServerKeyFor(topicKey)
@@ -76,7 +75,7 @@ var intKeys = []string{
 func configType(key, value string) kmsg.ConfigType {
 	_, notInteger := strconv.ParseInt(value, 10, 64)
 	switch {
-	case key == policyKey, key == properties.ConsumerAssignors, strings.HasSuffix(key, ".throttled.replicas"):
+	case key == policyKey, key == config.ConsumerAssignors, strings.HasSuffix(key, ".throttled.replicas"):
 		return kmsg.ConfigTypeList
 	case key == "min.cleanable.dirty.ratio":
 		return kmsg.ConfigTypeDouble

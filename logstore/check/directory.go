@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/base/location"
-	"klogfs/internal/logstore/owner"
-	"klogfs/internal/logstore/schemaids"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/inbucket"
@@ -112,7 +110,7 @@ func (d *directory) isUnfinished(tp layout.TopicPartition) bool {
 // doesn't change while it is read.
 func (d *directory) inUse() bool {
 	if !d.used.Load() && !inbucket.Is(d.disk, d.Path) {
-		locked, err := owner.HasLock(d.disk, d.Path)
+		locked, err := logdir.HasLock(d.disk, d.Path)
 		if locked || err != nil {
 			d.used.Store(true)
 		}
@@ -179,7 +177,7 @@ func (d *directory) problem(info disk.Info) (problem, recovery string, damage bo
 func isRootFile(name string) bool {
 	switch name {
 	case layout.MetaPropertiesFile, layout.MarkerFile, layout.BootstrapFile, layout.CleanShutdownFile, layout.MirrorFile, layout.ClusterFile,
-		layout.ProducersFile, schemaids.File:
+		layout.ProducersFile, layout.SchemaIDsFile:
 		return true
 	}
 	return strings.HasSuffix(name, "-checkpoint")
@@ -210,8 +208,8 @@ func (d *directory) fileProblem(name string) (problem, recovery string) {
 		_, err = layout.ParseMirror(file)
 	case name == layout.ClusterFile, name == layout.ProducersFile:
 		err, recovery = json.Unmarshal(file, &struct{}{}), recoverFile
-	case name == schemaids.File:
-		_, err = schemaids.Parse(file)
+	case name == layout.SchemaIDsFile:
+		_, err = layout.ParseHighestSchemaID(file)
 		recovery = "klogfs serve can't register schemas"
 	case layout.Property(file, "version=") == "":
 		err = errors.New("it has no version")

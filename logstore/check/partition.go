@@ -11,7 +11,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
@@ -91,8 +90,8 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		_, _ = layout.ReadFile(l.Env.Disk, l.Path(info.Name)) // the disk remembers a damaged object, which would stop a restore
 	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName, info.Name == inbucket.SummaryFile: // readers validate them
 	case manifest.Is(info.Name), info.Name == manifest.IncompleteFile: // checkCopy reads them
-	case info.Name == tombstones.File:
-		if tombstones.InDoubt(l.Log) {
+	case info.Name == partition.DoubtFile:
+		if partition.InDoubt(l.Log) {
 			l.report(info.Name, "the archive fell behind, and may have missed tombstones or transaction markers", "no repair", false)
 		}
 	case !ok:

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/kafka/properties"
 )
 
 // Source tells where the value of a topic's key comes from.
@@ -45,7 +44,7 @@ func Effective(server Server, topic map[string]string) map[string]Value {
 	for i := range topicKeys {
 		all[topicKeys[i].topic] = topicKeys[i].effective(server, topic)
 	}
-	for _, k := range properties.InertKeys {
+	for _, k := range InertKeys {
 		if value, ok := topic[k.Name]; ok {
 			all[k.Name] = Value{value, SourceTopic}
 		}

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"klogfs/internal/kafka/properties"
 )
 
 // Server holds values by key of Kafka's server.properties. A store accepts the keys for
@@ -64,12 +63,12 @@ var storeKeys = map[string]struct {
 	TransactionsPartitions:    {"50", between(1, math.MaxInt32)},
 	TransactionsSegmentBytes:  {"104857600", between(1, math.MaxInt32)},
 
-	properties.OffsetsRetentionCheck:     {"600000", between(1, math.MaxInt64)},
-	properties.GroupMinSessionTimeout:    {"6000", between(0, math.MaxInt32)},
-	properties.GroupMaxSessionTimeout:    {"1800000", between(1, math.MaxInt32)},
-	properties.ConsumerSessionTimeout:    {"45000", between(1, math.MaxInt32)},
-	properties.ConsumerHeartbeatInterval: {"5000", between(1, math.MaxInt32)},
-	properties.ConsumerAssignors:         {"uniform,range", listOf("uniform", "range")},
+	OffsetsRetentionCheck:     {"600000", between(1, math.MaxInt64)},
+	GroupMinSessionTimeout:    {"6000", between(0, math.MaxInt32)},
+	GroupMaxSessionTimeout:    {"1800000", between(1, math.MaxInt32)},
+	ConsumerSessionTimeout:    {"45000", between(1, math.MaxInt32)},
+	ConsumerHeartbeatInterval: {"5000", between(1, math.MaxInt32)},
+	ConsumerAssignors:         {"uniform,range", listOf("uniform", "range")},
 }
 
 // coarseKeys are older keys for some topic defaults, in minutes or hours. The key in
@@ -130,13 +129,13 @@ func ValidateServer(c Server) error {
 
 // checkGroupTimes returns an error for timeouts with which no member could stay in a group.
 func checkGroupTimes(c Server) error {
-	least := c.Number(properties.GroupMinSessionTimeout)
-	if least > c.Number(properties.GroupMaxSessionTimeout) {
-		return Invalidf("%s is below %s, which is %d", properties.GroupMaxSessionTimeout, properties.GroupMinSessionTimeout, least)
+	least := c.Number(GroupMinSessionTimeout)
+	if least > c.Number(GroupMaxSessionTimeout) {
+		return Invalidf("%s is below %s, which is %d", GroupMaxSessionTimeout, GroupMinSessionTimeout, least)
 	}
-	interval := c.Number(properties.ConsumerHeartbeatInterval)
-	if interval >= c.Number(properties.ConsumerSessionTimeout) {
-		return Invalidf("%s must be above %s, which is %d", properties.ConsumerSessionTimeout, properties.ConsumerHeartbeatInterval, interval)
+	interval := c.Number(ConsumerHeartbeatInterval)
+	if interval >= c.Number(ConsumerSessionTimeout) {
+		return Invalidf("%s must be above %s, which is %d", ConsumerSessionTimeout, ConsumerHeartbeatInterval, interval)
 	}
 	return nil
 }
@@ -156,8 +155,8 @@ func unknownServerKey(key string) error {
 		return Invalidf("%s is set for each topic; the default for all topics is %s", key, broker)
 	}
 	known := ServerKeys()
-	if !properties.IsUnread(key) {
-		known = append(known, properties.UnreadKeys()...)
+	if !IsUnread(key) {
+		known = append(known, UnreadKeys()...)
 	}
 	return Invalidf("%.100s is not a key of the server configuration that klogfs takes%s", key, suggestion(key, known))
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/properties"
 )
 
 // words are the values that aren't numbers, as Kafka spells them.
@@ -20,8 +19,8 @@ func Normalize(settings map[string]string) map[string]string {
 		if IsServerKey(key) || topicKeyCheck(key) != nil {
 			normal[key] = respell(normal[key])
 		}
-		if key == properties.ConsumerAssignors {
-			normal[key] = properties.ShortenAssignors(normal[key])
+		if key == ConsumerAssignors {
+			normal[key] = ShortenAssignors(normal[key])
 		}
 	}
 	return normal
@@ -44,7 +43,7 @@ func unknownTopicKey(key string) error {
 		return Invalidf("%s is for Kafka's own tests: set segment.bytes, which can be as small in klogfs", key)
 	}
 	var known []string
-	for _, k := range properties.InertKeys {
+	for _, k := range InertKeys {
 		known = append(known, k.Name)
 	}
 	for _, k := range topicKeys {

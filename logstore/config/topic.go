@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/partitioner"
 )
 
@@ -92,7 +91,7 @@ type topicKey struct {
 	check  func(string) error
 }
 
-// topicKeys are all keys except for properties.InertKeys, with the defaults of Kafka 4
+// topicKeys are all keys except for InertKeys, with the defaults of Kafka 4
 // (org.apache.kafka.storage.internals.log.LogConfig, ServerTopicConfigSynonyms).
 var topicKeys = []topicKey{
 	{"cleanup.policy", "log.cleanup.policy", "delete", cleanupPolicy},
@@ -145,7 +144,7 @@ func topicKeyCheck(key string) func(string) error {
 			return topicKeys[i].check
 		}
 	}
-	if inert := properties.FindInertKey(key); inert != nil {
+	if inert := FindInertKey(key); inert != nil {
 		return inert.Check
 	}
 	return nil
@@ -178,7 +177,7 @@ func NewTopic(server Server, topic map[string]string, codec batch.Codec) Topic {
 		FileDeleteDelayMs:  number("file.delete.delay.ms"),
 		Recompress:         values["compression.type"] != "producer",
 		Preallocate:        values["preallocate"] == "true",
-		Compact:            properties.Compacts(values["cleanup.policy"]),
+		Compact:            Compacts(values["cleanup.policy"]),
 		Delete:             strings.Contains(values["cleanup.policy"], "delete"),
 		DeleteRetentionMs:  number("delete.retention.ms"),
 		MinCompactionLagMs: number("min.compaction.lag.ms"),

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 )
@@ -167,7 +166,7 @@ func ParseStoreMetadata(file []byte) (*StoreMetadata, error) {
 			return nil, fmt.Errorf("%s has version %d, this klogfs knows %d", MarkerFile, next.Version, MarkerVersion)
 		}
 		if read == 0 {
-			if err := remembered.Validate(next.Properties); err != nil {
+			if err := config.ValidateRemembered(next.Properties); err != nil {
 				return nil, fmt.Errorf("%s: %w: correct or remove that property in the file", MarkerFile, err)
 			}
 			m.Properties = next.Properties

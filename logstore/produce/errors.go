@@ -10,6 +10,9 @@ var (
 	ErrTooLarge = errors.New("record batch is too large")
 	// ErrUnconfirmed is returned, together with the cause, if a cluster may have stored some of the records.
 	ErrUnconfirmed = errors.New("the records may have been stored")
+	// ErrUnrepeatable is returned for unconfirmed batches that the leader would take for new ones.
+	ErrUnrepeatable = errors.New("the write can't be repeated without the risk of duplicates: " +
+		"look at the last records, and write only the missing lines")
 )
 
 // RecordErrors is returned for a batch with records that the topic refuses. It lists the first 1,000 of them.

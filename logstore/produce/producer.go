@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"klogfs/internal/logstore/refused"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )
@@ -10,7 +9,7 @@ import (
 type Producer struct {
 	*partition.Log
 	// refused is the last line that a LineWriter has refused.
-	refused refused.Last
+	refused partition.LastRefused
 	// gatherings has one gathering for each format of lines.
 	gatherings [format.Count]gathering
 }

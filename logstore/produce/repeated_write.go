@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"klogfs/internal/logstore/hosts"
-	"klogfs/internal/logstore/resend"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 )
@@ -98,7 +97,7 @@ func (w *LineWriter) isFinal(err error) bool {
 	if _, isBehind := w.host.(hosts.Queueing); isBehind { // the error is that of earlier lines
 		return false
 	}
-	return errors.Is(err, ErrTooLarge) || errors.Is(err, config.ErrInvalidRecord) || errors.Is(err, resend.ErrImpossible)
+	return errors.Is(err, ErrTooLarge) || errors.Is(err, config.ErrInvalidRecord) || errors.Is(err, ErrUnrepeatable)
 }
 
 // takenBefore returns how much of b a short write has stored, if b repeats that together with the bytes that have failed.
@@ -164,7 +163,7 @@ func (r *repeatedWrite) isFinal(err error) bool {
 func (r *repeatedWrite) store(ctx context.Context, end int) error {
 	if e := r.w.partial; e != nil {
 		if e.lines == nil {
-			return fmt.Errorf("append to %s: %w", r.w.to.Name(), resend.ErrImpossible)
+			return fmt.Errorf("append to %s: %w", r.w.to.Name(), ErrUnrepeatable)
 		}
 		if err := e.lines.store(ctx, e.partitions); err != nil {
 			return e.explain(err)

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
@@ -150,7 +149,7 @@ func orDeleted(p *partition.Log, err error) error {
 }
 
 // partitionFiles are the files of a partition that belong to no segment.
-var partitionFiles = []string{layout.EpochFile, layout.PartitionMetadataFile, layout.QuorumStateFile, tombstones.File}
+var partitionFiles = []string{layout.EpochFile, layout.PartitionMetadataFile, layout.QuorumStateFile, partition.DoubtFile}
 
 // describe describes a file. exists reports whether the partition has a file with a name.
 func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (File, error) {

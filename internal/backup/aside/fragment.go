@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/kafka/properties"
-	"klogfs/internal/logstore/owner"
+	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
 
@@ -90,7 +90,7 @@ func findBareFragment(d disk.FS, dir string) (*Fragment, error) {
 	}
 	t := topicAround(d, dir, tp.Topic)
 	f := &Fragment{Topic: tp.Topic, Partition: tp.Partition, TopicID: t.ID, Partitions: t.Partitions, Config: t.Config}
-	f.Compacted = t.Partitions == 0 || t.WasCleaned(tp.Partition) || properties.Compacts(t.Config["cleanup.policy"])
+	f.Compacted = t.Partitions == 0 || t.WasCleaned(tp.Partition) || config.Compacts(t.Config["cleanup.policy"])
 	for _, r := range t.FormerRetention {
 		f.Compacted = f.Compacted || r.Compact
 	}
@@ -99,7 +99,7 @@ func findBareFragment(d disk.FS, dir string) (*Fragment, error) {
 
 // topicAround returns the record of a topic in the mirror that has set a directory aside, or an empty one.
 func topicAround(d disk.FS, dir, name string) layout.Topic {
-	root, ok := owner.Mirror(d, dir)
+	root, ok := logdir.OwningMirror(d, dir)
 	if !ok {
 		return layout.Topic{}
 	}

@@ -10,7 +10,6 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -29,7 +28,7 @@ type replica struct {
 	// deletedBefore is the leader's log start offset if the log began within a batch. The records of that batch below it
 	// were deleted before they were copied.
 	deletedBefore atomic.Int64
-	// doubtedBelow is tombstones.DoubtedBelow of the log.
+	// doubtedBelow is partition.DoubtedBelow of the log.
 	doubtedBelow atomic.Int64
 
 	// mu guards the fields below, and is held while the log changes.
@@ -92,7 +91,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	}
 	r.err = m.advise(log.CheckHistory(), backup.IsMadeUp(topicID))
 	r.stopped = r.err != nil
-	r.doubtedBelow.Store(tombstones.DoubtedBelow(log))
+	r.doubtedBelow.Store(partition.DoubtedBelow(log))
 	return r
 }
 

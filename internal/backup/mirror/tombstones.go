@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // doubtTombstones durably notes that the records of an archive may lack tombstones or markers. It must come before the log goes on
@@ -14,11 +14,11 @@ func (r *replica) doubtTombstones(below int64) error {
 	if r.doubtedBelow.Load() >= r.log.EndOffset() {
 		return nil
 	}
-	if err := tombstones.DoubtBelow(r.log, below); err != nil {
+	if err := partition.DoubtBelow(r.log, below); err != nil {
 		return err
 	}
 	r.doubtedBelow.Store(below)
-	r.log.Env.Log.Warn(fmt.Sprintf(tombstones.Warning, "a partition"))
+	r.log.Env.Log.Warn(fmt.Sprintf(partition.DoubtWarning, "a partition"))
 	return nil
 }
 
@@ -38,7 +38,7 @@ func (r *replica) endDoubt() error {
 		return nil
 	}
 	r.doubtedBelow.Store(0)
-	return layout.IgnoreMissing(r.log.Env.Disk.Remove(r.log.Path(tombstones.File)))
+	return layout.IgnoreMissing(r.log.Env.Disk.Remove(r.log.Path(partition.DoubtFile)))
 }
 
 // wasCompacted reports whether the cluster compacts the topic, or did so lately. The log of an archive doesn't tell.

@@ -10,11 +10,11 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/backup/verdict"
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // checkDoubts checks which partitions may lack tombstones according to the status, the verdict and the check of the files.
@@ -96,7 +96,7 @@ func TestArchiveInBucketSaysThatItMayLackTombstones(t *testing.T) {
 		w.must(w.once())
 		w.readNewest(func(s *state) {
 			w.checkDoubts(s.disk, s.disk.Dir(), "a-0")
-			_, err := s.Partitions()[0].RawFile(tombstones.File) // for copies of a mount
+			_, err := s.Partitions()[0].RawFile(partition.DoubtFile) // for copies of a mount
 			w.must(err)
 		})
 	})

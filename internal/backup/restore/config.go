@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/properties"
+	"klogfs/logstore/config"
 )
 
 // retentionKeys are set to −1 in restored topics. Otherwise a broker would delete old records a few minutes after its start.
@@ -69,7 +69,7 @@ func (c changes) alignLags(name string, config map[string]string) {
 	c[change] = append(c[change], name)
 }
 
-func (t *topic) compacted() bool { return properties.Compacts(t.config["cleanup.policy"]) }
+func (t *topic) compacted() bool { return config.Compacts(t.config["cleanup.policy"]) }
 
 // hasRetention reports whether a broker may delete old segments of the topic.
 func (t *topic) hasRetention() bool {

@@ -5,7 +5,6 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 	"klogfs/logstore/inventory"
 )
@@ -29,16 +28,16 @@ func inheritedBy(contents *backup.Contents, t *inventory.Topic, saved map[string
 	return inherited
 }
 
-// dynamicDefaults returns the values of properties.KeepingKeys that were set for running brokers. If the brokers differ, the one that
+// dynamicDefaults returns the values of config.KeepingKeys that were set for running brokers. If the brokers differ, the one that
 // keeps most counts. A disk lacks server.properties, which has the other values.
 func dynamicDefaults(brokers map[string]map[string]string) map[string]string {
 	const allBrokers = ""
 	defaults := map[string]string{}
-	for _, key := range properties.KeepingKeys {
+	for _, key := range config.KeepingKeys {
 		serverKey := config.ServerKeyFor(key)
 		most, known := brokers[allBrokers][serverKey]
 		for _, own := range brokers {
-			if properties.KeepsLess(most, own[serverKey]) {
+			if config.KeepsLess(most, own[serverKey]) {
 				most = own[serverKey]
 			}
 		}
@@ -66,15 +65,15 @@ func (b *input) warnOfUnseenDefaults(warn func(string)) {
 	var inheriting, needed, unknown, unknownKeys []string
 	defaults := config.Effective(nil, nil)
 	for name, t := range b.topics {
-		for _, key := range properties.KeepingKeys {
+		for _, key := range config.KeepingKeys {
 			_, isSet := t.config[key]
 			value, known := t.inherited[key]
 			switch {
-			case isSet, isInternal(name), !properties.HasEffect(key, t.hasRetention(), t.compacted()):
+			case isSet, isInternal(name), !config.HasEffect(key, t.hasRetention(), t.compacted()):
 			case !known:
 				unknown = append(unknown, name)
 				unknownKeys = append(unknownKeys, key)
-			case !slices.Contains(retentionKeys, key) && properties.KeepsLess(defaults[key].Value, value):
+			case !slices.Contains(retentionKeys, key) && config.KeepsLess(defaults[key].Value, value):
 				inheriting = append(inheriting, name)
 				needed = append(needed, config.ServerKeyFor(key)+"="+value)
 			}

@@ -18,7 +18,6 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/inventory"
@@ -174,11 +173,11 @@ func (b *input) freezeLogs(ctx context.Context) error {
 func (b *input) warnOfTombstones() {
 	var names []string
 	for _, p := range b.parts {
-		if b.mirrorFiles != nil && p.source != nil && tombstones.InDoubt(p.source) {
+		if b.mirrorFiles != nil && p.source != nil && partition.InDoubt(p.source) {
 			names = append(names, p.source.Name())
 		}
 	}
-	b.doubtRecords(names, tombstones.Warning)
+	b.doubtRecords(names, partition.DoubtWarning)
 }
 
 // doubtRecords notes that the backup may lack records in some places, if there are any. format has a %s for them.

@@ -11,10 +11,10 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/partition"
 )
 
 // hasItems checks the items of the checklist with a subject. Each must have its part.
@@ -182,7 +182,7 @@ func TestFlawsOfBackupAreListed(t *testing.T) {
 	t.Parallel()
 	backup := asMirror(t, counted(t, 3, map[string]string{"segment.bytes": "5000"}).closed(), "")
 	s := newServer(t)
-	s.must(os.WriteFile(filepath.Join(backup, "a-0", tombstones.File), []byte("2\n"), 0o600))
+	s.must(os.WriteFile(filepath.Join(backup, "a-0", partition.DoubtFile), []byte("2\n"), 0o600))
 	for _, a := range []attempt{{}, catchingUp} {
 		o := s.restore(backup, a)
 		o.hasItems("settings", "differs a: setting segment.bytes to 1048576")

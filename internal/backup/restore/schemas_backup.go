@@ -10,10 +10,10 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/backup/restore/schemas"
-	"klogfs/internal/logstore/owner"
 	"klogfs/internal/schema/registry"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
 
@@ -88,7 +88,7 @@ func (r *restore) readSchemasLog(ctx context.Context, log *logcopy.Log, into *sc
 
 // readUnselected reads the schemas of the backup, or else of the mirror that has set the backup aside.
 func (c *schemaCheck) readUnselected(ctx context.Context) error {
-	root, isAside := owner.Mirror(c.r.Medium.Disk(), c.r.store.LogDirs()[0])
+	root, isAside := logdir.OwningMirror(c.r.Medium.Disk(), c.r.store.LogDirs()[0])
 	if !isAside || c.r.unselected[c.r.schemasTopic] {
 		return c.r.readSchemas(ctx, c.r.store, c.r.schemasTopic, c.backup)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/backup/restore/schemas"
-	"klogfs/internal/logstore/schemaids"
+	"klogfs/logstore/layout"
 )
 
 const adviceWithoutSchemas = "use the registry that has them, or import them with their IDs, before a new registry gives these to other schemas"
@@ -31,7 +31,7 @@ func (r *restore) planSample(ctx context.Context) error {
 	if r.byOldName[apicurioJournal] != nil {
 		return nil
 	}
-	saved, err := schemaids.Read(r.Medium.Disk(), r.store.LogDirs()) // before the topic, which a running registry may extend
+	saved, err := layout.ReadHighestSchemaID(r.Medium.Disk(), r.store.LogDirs()) // before the topic, which a running registry may extend
 	if err != nil {
 		r.Warn(fmt.Sprintf("can't tell whether the backup has lost schemas: %v", err))
 	}

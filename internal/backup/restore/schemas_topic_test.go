@@ -8,9 +8,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
+	"klogfs/logstore/layout"
 )
 
 // TestSchemasTopicFitsRegistry: the restored topic has one partition and is only compacted, whatever the backup says.
@@ -206,7 +206,7 @@ func TestDisksWithLostSchemas(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			backup := payments(t, test.registered...).closed()
 			if test.saved != "" {
-				fixture.WriteFile(t, filepath.Join(backup, schemaids.File), []byte(test.saved))
+				fixture.WriteFile(t, filepath.Join(backup, layout.SchemaIDsFile), []byte(test.saved))
 			}
 			for _, dryRun := range []bool{true, false} {
 				r := try(t, backup, restore.Options{DryRun: dryRun, SkipDamage: test.saved == "{"})

@@ -7,8 +7,8 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 const avoidMisses = "mirror more often, raise the retention, or exclude the topic"
@@ -29,12 +29,12 @@ func (b *examined) findMissed(v *Verdict) {
 // findTombstonesInDoubt adds a note, and no problem: nothing mends such an archive, so it would fail for ever.
 func (b *examined) findTombstonesInDoubt(v *Verdict) {
 	for _, log := range b.logs {
-		if b.needs(log.TopicPartition().Topic) && tombstones.InDoubt(log) {
+		if b.needs(log.TopicPartition().Topic) && partition.InDoubt(log) {
 			v.TombstonesInDoubt = append(v.TombstonesInDoubt, log.Name())
 		}
 	}
 	slices.Sort(v.TombstonesInDoubt)
-	v.noteNames(tombstones.Warning, v.TombstonesInDoubt)
+	v.noteNames(partition.DoubtWarning, v.TombstonesInDoubt)
 }
 
 // judgeMissed adds a problem for each topic of which offsets were missed lately. Nothing brings them back, so an older

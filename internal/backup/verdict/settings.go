@@ -13,7 +13,6 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 )
 
@@ -36,7 +35,7 @@ func (c *comparison) compareTopicSettings(ctx context.Context) (compacted map[st
 			}
 			theirPolicy := cmp.Or(theirs.Own[policyKey], theirs.Inherited[policyKey])
 			wasCompacted := c.backup.contents.LateCompaction(name) != nil
-			compacted[name] = wasCompacted || properties.Compacts(theirPolicy) || properties.Compacts(c.backup.topics[name].Config[policyKey])
+			compacted[name] = wasCompacted || config.Compacts(theirPolicy) || config.Compacts(c.backup.topics[name].Config[policyKey])
 			c.compareSettingsOf(name, theirs)
 		}
 	}

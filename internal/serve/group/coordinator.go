@@ -23,7 +23,6 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/kafka/properties"
 	kip848 "klogfs/internal/serve/group/consumer"
 	"klogfs/internal/serve/group/journal"
 	"klogfs/internal/serve/group/room"
@@ -53,14 +52,14 @@ const mostBytes = 128 << 20
 // New returns a coordinator, which loads the groups of a journal in the background. The journal may be nil.
 func New(log *slog.Logger, saved *journal.Journal, p config.Server, topics func() *source.Catalog) *Coordinator {
 	c := &Coordinator{log: log, journal: saved, room: room.New(mostBytes, log), groups: map[string]*group{}}
-	c.empty = emptyGroups{lifetime: p.Duration(properties.OffsetsRetentionCheck), byName: map[string]*list.Element{}}
-	c.leastSession = p.Duration(properties.GroupMinSessionTimeout)
-	c.mostSession = p.Duration(properties.GroupMaxSessionTimeout)
+	c.empty = emptyGroups{lifetime: p.Duration(config.OffsetsRetentionCheck), byName: map[string]*list.Element{}}
+	c.leastSession = p.Duration(config.GroupMinSessionTimeout)
+	c.mostSession = p.Duration(config.GroupMaxSessionTimeout)
 	c.shared = kip848.Shared{Catalog: topics, Journal: saved, Room: c.room, Log: log}
 	c.shared.Settings = kip848.Settings{
-		SessionTimeout:    p.Duration(properties.ConsumerSessionTimeout),
-		HeartbeatInterval: p.Duration(properties.ConsumerHeartbeatInterval),
-		Assignors:         usertext.SplitList(p.Get(properties.ConsumerAssignors)),
+		SessionTimeout:    p.Duration(config.ConsumerSessionTimeout),
+		HeartbeatInterval: p.Duration(config.ConsumerHeartbeatInterval),
+		Assignors:         usertext.SplitList(p.Get(config.ConsumerAssignors)),
 	}
 	saved.Start(c.load)
 	return c

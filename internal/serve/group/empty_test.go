@@ -6,14 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/kafka/properties"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/config"
 )
 
 func TestEmptyGroupsExpire(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
-		c := New(slog.New(slog.DiscardHandler), nil, config.Server{properties.OffsetsRetentionCheck: "60000"}, nil)
+		c := New(slog.New(slog.DiscardHandler), nil, config.Server{config.OffsetsRetentionCheck: "60000"}, nil)
 		const groups, length = 1000, 30_000
 		name := func(i int) string { return fmt.Sprintf("%0*d", length, i) }
 		for i := range groups {

@@ -1,7 +1,7 @@
 // Package registry answers the requests of Confluent's schema registry from the topic in which a registry stores its schemas.
 // So consumers can decode a backup or a dead disk. On a store, it can also take the requests that write.
 //
-// The topic is the only state, apart from the highest ID (package schemaids). A request that writes reads the topic to its end,
+// The topic is the only state, apart from the highest ID (layout.SchemaIDsFile). A request that writes reads the topic to its end,
 // decides, and appends only if that is still the end.
 //
 //	server.go       HTTP, logins and limits

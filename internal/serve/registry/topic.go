@@ -64,7 +64,7 @@ type topic struct {
 	skipped bool
 	// missed is set if records were deleted before they were read.
 	missed bool
-	// savedID is the ID in schemaids.File, if the topic is writable.
+	// savedID is the ID in layout.SchemaIDsFile, if the topic is writable.
 	savedID int32
 }
 

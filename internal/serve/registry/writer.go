@@ -11,10 +11,10 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -156,7 +156,7 @@ func (t *topic) saveHighestID() error {
 		return nil
 	}
 	store, d := t.source.Writer().Opened()
-	saved, err := schemaids.Read(d, store.LogDirs())
+	saved, err := layout.ReadHighestSchemaID(d, store.LogDirs())
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (t *topic) saveHighestID() error {
 	if highest == 0 {
 		return nil
 	}
-	if err := schemaids.Write(d, store.LogDirs(), highest); err != nil { // also the same ID: a killed process may not have synced it
+	if err := layout.WriteHighestSchemaID(d, store.LogDirs(), highest); err != nil { // also the same ID: a killed process may not have synced it
 		return err
 	}
 	t.savedID = highest

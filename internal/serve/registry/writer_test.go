@@ -12,12 +12,12 @@ import (
 	"syscall"
 	"testing"
 
-	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/layout"
 )
 
 func (r *rig) partition() *logstore.Partition {
@@ -148,11 +148,11 @@ func TestIDsOutliveTheTopic(t *testing.T) {
 func TestSavedIDIsDamaged(t *testing.T) {
 	r := newWritableRig(t, logstore.Options{})
 	r.check(register("s", `"int"`, ""), `"id":1`)
-	path := filepath.Join(r.dir, schemaids.File)
+	path := filepath.Join(r.dir, layout.SchemaIDsFile)
 	for _, content := range []string{"", `{"version":1,"highestId":"7"}`, `{"version":2,"highestId":7}`} {
 		fixture.WriteFile(t, path, []byte(content))
 		r.restart(logstore.Options{})
-		r.check(register("t", `"long"`, ""), schemaids.File, "GET /schemas/ids/1", "int")
+		r.check(register("t", `"long"`, ""), layout.SchemaIDsFile, "GET /schemas/ids/1", "int")
 	}
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
@@ -166,7 +166,7 @@ func TestIDCantBeSaved(t *testing.T) {
 	r := newWritableRig(t, logstore.Options{Disk: d})
 	r.check(register("s", `"int"`, ""), `"id":1`)
 	d.Fail(func(op memdisk.Op) error {
-		if strings.Contains(op.Path, schemaids.File) {
+		if strings.Contains(op.Path, layout.SchemaIDsFile) {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -274,7 +274,7 @@ func TestDamageStopsRegistering(t *testing.T) {
 // TestLostEnd: only the first start knows that a log has lost its end. Later ones must not give the lost ID away either.
 func TestLostEnd(t *testing.T) {
 	r := damagedRig(t, func(log []byte) []byte { return log[:len(log)-10] })
-	if err := os.Remove(filepath.Join(r.dir, schemaids.File)); err != nil { // as if another registry had written the topic
+	if err := os.Remove(filepath.Join(r.dir, layout.SchemaIDsFile)); err != nil { // as if another registry had written the topic
 		t.Fatal(err)
 	}
 	r.restart(logstore.Options{})

@@ -17,10 +17,10 @@ import (
 	"klogfs/internal/base/callback"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/refused"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
 
@@ -67,7 +67,7 @@ type Topic struct {
 	hasAskedConfig atomic.Bool
 	// batchBytes is the size of new batches. It shrinks if the cluster refuses one.
 	batchBytes atomic.Int64
-	refused    refused.Last
+	refused    partition.LastRefused
 
 	firstProducer firstProducer
 	// fetchedBatchBytes is the average size of the batches in the last fetch of any partition.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/resend"
 	"klogfs/logstore"
+	"klogfs/logstore/produce"
 )
 
 // errSeparate is returned if requests have shared a batch that is certainly not stored.
@@ -65,7 +65,7 @@ func (f *flight) begin() error {
 	case !r.again:
 		seq.begin(batches, r.now)
 	case !seq.awaits(batches, r.now):
-		return resend.ErrImpossible
+		return produce.ErrUnrepeatable
 	}
 	f.batches = batches
 	return nil

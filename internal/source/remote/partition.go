@@ -15,7 +15,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/refused"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -45,7 +44,7 @@ type Partition struct {
 	cached   cachedLog
 	head     head
 	producer producer
-	refused  refused.Last
+	refused  partition.LastRefused
 	// history is nil until a text is asked for its numbering. savedHistory reads its file once.
 	history      atomic.Pointer[history]
 	savedHistory func() *shifts.File

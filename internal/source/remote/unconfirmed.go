@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/resend"
+	"klogfs/logstore/produce"
 )
 
 const (
@@ -55,7 +55,7 @@ func (s *sequence) locate(ctx context.Context, p *Partition, r cluster.Replica) 
 		offset, err := s.searchTwice(ctx, p, r)
 		if isUnsearchable(err) { // the cause isn't wrapped, because its errno would say that nothing was stored
 			return 0, fmt.Errorf("the leader may have forgotten the producer, as it does if records are old, "+
-				"and its log can't be searched for the last batch: %s; %w", err.Error(), resend.ErrImpossible)
+				"and its log can't be searched for the last batch: %s; %w", err.Error(), produce.ErrUnrepeatable)
 		}
 		return offset, err
 	case s.trace.answered || !cluster.IsRecent(oldest):

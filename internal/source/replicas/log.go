@@ -14,7 +14,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/logstore/election"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
@@ -133,11 +132,11 @@ func (l *Log) elect() *replica {
 	if len(l.replicas) == 1 {
 		return l.replicas[0]
 	}
-	all := make([]election.Candidate, len(l.replicas))
+	all := make([]partition.Candidate, len(l.replicas))
 	for i, r := range l.replicas {
-		all[i] = election.Candidate{Log: r.log, Usable: r.err == nil, Start: r.Start, End: r.End, Confirmed: r.confirmed, Elected: r.elected}
+		all[i] = partition.Candidate{Log: r.log, Usable: r.err == nil, Start: r.Start, End: r.End, Confirmed: r.confirmed, Elected: r.elected}
 	}
-	return l.replicas[election.Best(all)]
+	return l.replicas[partition.BestCandidate(all)]
 }
 
 // refreshed returns the current state of the replica.
@@ -155,7 +154,7 @@ func (r *replica) refreshed() *replica {
 		var epoch int32
 		epoch, now.err = log.LeaderEpoch() // after the end, so that it covers all batches below
 		now.Epoch = max(now.Epoch, epoch)  // clients ignore metadata with a lower one
-		now.elected = election.Elected(log, epoch, now.confirmed)
+		now.elected = partition.ElectedEpoch(log, epoch, now.confirmed)
 	}
 	if now.err != nil {
 		now.err = fmt.Errorf("%s: %w: %w", log.Name(), partition.ErrOffline, now.err)

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/properties"
 	"klogfs/internal/source"
+	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -96,7 +96,7 @@ func (g *getter) mayBeCompacted() bool {
 	file, err := layout.ReadFile(g.set.disk, filepath.Join(g.log.LogDir(), layout.CleanerFile)) // a broker may have changed it
 	offsets, malformed := layout.ParseOffsets(file)
 	_, may := offsets[tp]
-	if t := g.set.Catalog(false).ByName[tp.Topic]; t == nil || properties.Compacts(g.set.TopicConfig(t)["cleanup.policy"].Value) {
+	if t := g.set.Catalog(false).ByName[tp.Topic]; t == nil || config.Compacts(g.set.TopicConfig(t)["cleanup.policy"].Value) {
 		may = true
 	} else if err != nil || malformed != nil {
 		may = !g.log.Dir.Marked() && !g.log.Dir.Mirror

@@ -20,7 +20,6 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/restore/replay"
 	bucketformat "klogfs/internal/bucket/format"
-	"klogfs/internal/logstore/schemaids"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
@@ -52,7 +51,7 @@ var (
 	// groupsFormat is a store with saved members of groups.
 	groupsFormat = format{"groups", "data/klogfs.json", layout.MarkerVersion}
 	// registryFormat is a store whose registry has taken schemas.
-	registryFormat = format{"registry", "data/" + schemaids.File, schemaids.Version}
+	registryFormat = format{"registry", "data/" + layout.SchemaIDsFile, layout.SchemaIDsVersion}
 	// serveFormat is the state directory of klogfs serve.
 	serveFormat = format{"serve", "state/*/klogfs.json", layout.MarkerVersion}
 	// copyFormat is a store that remembers server properties, a copy of its raw/, and a copy that was opened.

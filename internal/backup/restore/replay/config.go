@@ -10,8 +10,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/properties"
 	"klogfs/internal/source/cleanup"
+	"klogfs/logstore/config"
 )
 
 // Keys of a topic's configuration.
@@ -38,24 +38,24 @@ const anyTime = cleanup.AnyTime
 // defaultMaxBatch is Kafka's default for maxBatchKey.
 const defaultMaxBatch = 1<<20 + batch.LogOverhead
 
-// config is some keys of a topic's configuration.
-type config map[string]string
+// topicConfig is some keys of a topic's configuration.
+type topicConfig map[string]string
 
 // changes is a change of some keys. Nil removes a key.
 type changes = map[string]*string
 
 // effectiveConfig returns all keys that apply to a topic.
-func effectiveConfig(c cluster.TopicConfig) config { return config(c.Inherited).with(c.Own) }
+func effectiveConfig(c cluster.TopicConfig) topicConfig { return topicConfig(c.Inherited).with(c.Own) }
 
 // with returns the keys of both. Those of other take precedence.
-func (c config) with(other config) config {
-	both := config{}
+func (c topicConfig) with(other topicConfig) topicConfig {
+	both := topicConfig{}
 	maps.Copy(both, c)
 	maps.Copy(both, other)
 	return both
 }
 
-func (c config) number(key string, otherwise int64) int64 {
+func (c topicConfig) number(key string, otherwise int64) int64 {
 	if n, err := strconv.ParseInt(strings.TrimSpace(c[key]), 10, 64); err == nil {
 		return n
 	}
@@ -63,19 +63,19 @@ func (c config) number(key string, otherwise int64) int64 {
 }
 
 // has reports whether a key is set. An empty cleanup.policy is not the default one.
-func (c config) has(key string) bool {
+func (c topicConfig) has(key string) bool {
 	_, set := c[key]
 	return set
 }
 
-func (c config) compacts() bool { return properties.Compacts(c[policyKey]) }
+func (c topicConfig) compacts() bool { return config.Compacts(c[policyKey]) }
 
-func (c config) deletes() bool {
+func (c topicConfig) deletes() bool {
 	policy, ok := c[policyKey]
 	return !ok || strings.Contains(policy, "delete")
 }
 
-func (c config) hasPolicyOf(other config) bool {
+func (c topicConfig) hasPolicyOf(other topicConfig) bool {
 	return c.compacts() == other.compacts() && c.deletes() == other.deletes()
 }
 

@@ -29,7 +29,7 @@ var (
 const unknownLimit = math.MinInt32
 
 // retentionIn returns the retention in some settings of the old topic.
-func (t *topic) retentionIn(c config) layout.Retention {
+func (t *topic) retentionIn(c topicConfig) layout.Retention {
 	if !c.deletes() {
 		return mostRetention
 	}

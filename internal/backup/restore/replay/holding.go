@@ -15,9 +15,9 @@ import (
 // Some clusters fix cleanup.policy when a topic is created. So a topic has its final policy from the start if it can, and a lag
 // holds the cleaner back. But a compacted topic refuses records without keys. Where the lag is refused, as by MSK Serverless,
 // an audit verifies only that each key ends with the backup's value.
-func (d *draft) holding(t *topic, claim string) config {
+func (d *draft) holding(t *topic, claim string) topicConfig {
 	effective := d.effective()
-	held := config{timestampTypeKey: "CreateTime", beforeKey: anyTime, afterKey: claim}
+	held := topicConfig{timestampTypeKey: "CreateTime", beforeKey: anyTime, afterKey: claim}
 	if d.keyless != "" || d.startsCompaction(t) || t.Create && !effective.has(policyKey) {
 		held[policyKey] = "delete"
 	}
@@ -41,11 +41,11 @@ func (d *draft) holding(t *topic, claim string) config {
 
 // holdSettings sets held, without the settings that the cluster refuses: check tells whether that matters.
 func (r *replay) holdSettings(ctx context.Context, topics []*topic, drafts map[*topic]*draft) error {
-	held := map[*topic]config{}
+	held := map[*topic]topicConfig{}
 	for _, t := range topics {
 		held[t] = drafts[t].holding(t, r.claim())
 	}
-	older := map[*topic]config{}
+	older := map[*topic]topicConfig{}
 	var retained, cleaned []string
 	var failed error
 	err := r.dropRefused(ctx, topics, held, func(t *topic, key string, reason error) {
@@ -53,7 +53,7 @@ func (r *replay) holdSettings(ctx context.Context, topics []*topic, drafts map[*
 		case key == policyKey && d.startsCompaction(t):
 			failed = cmp.Or(failed, t.policyRefused(d.added[key], reason))
 		case key == beforeKey:
-			older[t] = config{differenceKey: anyTime}
+			older[t] = topicConfig{differenceKey: anyTime}
 		case key == minLagKey, key == maxLagKey:
 			cleaned = append(cleaned, t.Name)
 			delete(held[t], minLagKey)
@@ -77,7 +77,7 @@ func (r *replay) holdSettings(ctx context.Context, topics []*topic, drafts map[*
 }
 
 // check returns an error if the topic would change or delete restored records with a configuration.
-func (t *topic) check(c config) error {
+func (t *topic) check(c topicConfig) error {
 	_, known := c[policyKey]
 	wanted, planned := t.First[policyKey]
 	switch {
@@ -97,7 +97,7 @@ func (t *topic) check(c config) error {
 	return nil
 }
 
-func (t *topic) checkRetention(c config) error {
+func (t *topic) checkRetention(c topicConfig) error {
 	const margin = time.Hour // for the restore itself
 	age := c.number(retentionTimeKey, -1)
 	if age >= 0 && t.totals.Oldest >= 0 && time.Now().Add(margin).UnixMilli()-t.totals.Oldest > age {

@@ -10,7 +10,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/naming"
-	storeconfig "klogfs/logstore/config"
+	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
 
@@ -53,7 +53,7 @@ func (r *replay) loseRecords(topics []string, what, repair string) error {
 // mayBeCompacted reports whether the backup compacts the topic, or did so in the last round.
 func (t *topic) mayBeCompacted() bool {
 	cleaned := slices.ContainsFunc(t.source.Histories, func(h History) bool { return h.Cleaned })
-	return cleaned || config(t.source.Config).compacts() || t.Config.compacts()
+	return cleaned || topicConfig(t.source.Config).compacts() || t.Config.compacts()
 }
 
 // isPurgedByDesign reports whether Kafka Streams deletes the records of the topic as soon as it has read them.
@@ -69,7 +69,7 @@ func (t *topic) keepsTombstonesSince(seen int64) bool {
 // milliseconds since 1970.
 func KeepsTombstones(settings map[string]string, since int64) bool {
 	const usual = 24 * time.Hour
-	kept := storeconfig.Milliseconds(config(settings).number(deleteRetentionKey, usual.Milliseconds()))
+	kept := config.Milliseconds(topicConfig(settings).number(deleteRetentionKey, usual.Milliseconds()))
 	return time.Since(time.UnixMilli(since)) < kept
 }
 

@@ -44,7 +44,7 @@ func (r *replay) describeTopic(ctx context.Context, name string, found *Peeked) 
 		configs := map[string]cluster.TopicConfig{}
 		err := r.readConfigsOf(ctx, b, []string{name}, configs)
 		found.Policy = effectiveConfig(configs[name])[policyKey]
-		found.OwnsPolicy = config(configs[name].Own).has(policyKey)
+		found.OwnsPolicy = topicConfig(configs[name].Own).has(policyKey)
 		if cluster.IsTemporary(err) {
 			return err
 		}

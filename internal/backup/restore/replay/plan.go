@@ -140,7 +140,7 @@ func (p *Plan) isIn(c cluster.TopicConfig) bool {
 	if claim := c.Own[afterKey]; isClaim(claim) {
 		return claim == p.First[afterKey]
 	}
-	return c.Err != nil || c.Own[beforeKey] == anyTime || c.Own[differenceKey] == anyTime || maps.Equal(config(c.Own).with(p.First), config(c.Own))
+	return c.Err != nil || c.Own[beforeKey] == anyTime || c.Own[differenceKey] == anyTime || maps.Equal(topicConfig(c.Own).with(p.First), topicConfig(c.Own))
 }
 
 // addTopics sets topics and parts. It returns the topics without a plan. earlier also has the plans that were outdated.

@@ -16,9 +16,9 @@ func (t *topic) needsPolicy() bool {
 }
 
 // finalPolicy returns Final's policy. It is empty for the default of the brokers.
-func (t *topic) finalPolicy() config {
+func (t *topic) finalPolicy() topicConfig {
 	if policy := t.Final[policyKey]; policy != nil {
-		return config{policyKey: *policy}
+		return topicConfig{policyKey: *policy}
 	}
 	return nil
 }
@@ -44,10 +44,10 @@ func (r *replay) checkOwnPolicies(topics []*topic, current map[string]cluster.To
 		return nil
 	}
 	for _, t := range topics {
-		own := config(current[t.Name].Own)
+		own := topicConfig(current[t.Name].Own)
 		policy, set := own[policyKey]
 		if set && !own.hasPolicyOf(t.source.Config) {
-			wanted := config{policyKey: "delete"}.with(t.source.Config)[policyKey]
+			wanted := topicConfig{policyKey: "delete"}.with(t.source.Config)[policyKey]
 			return fmt.Errorf("topic %s has %s=%s, but the backup has %s: delete the empty topic, change its policy, or keep it with --append",
 				t.Name, policyKey, policy, cmp.Or(wanted, "an empty one"))
 		}
@@ -120,7 +120,7 @@ func (r *replay) replaceEmptyPolicy(t *topic, d *draft) bool {
 	if !t.Create || d.added.compacts() || d.added.deletes() {
 		return false
 	}
-	d.added = d.added.with(config{policyKey: "delete", retentionTimeKey: "-1", retentionSizeKey: "-1"})
+	d.added = d.added.with(topicConfig{policyKey: "delete", retentionTimeKey: "-1", retentionSizeKey: "-1"})
 	r.Warn(fmt.Sprintf("the cluster refuses an empty %s, so topic %s keeps its records with unlimited retention", policyKey, t.Name))
 	return true
 }

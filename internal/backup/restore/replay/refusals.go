@@ -12,7 +12,7 @@ import (
 )
 
 // dropRefused removes from the configurations of some topics the keys that the cluster refuses, and calls dropped for each.
-func (r *replay) dropRefused(ctx context.Context, topics []*topic, configs map[*topic]config, dropped func(t *topic, key string, reason error)) error {
+func (r *replay) dropRefused(ctx context.Context, topics []*topic, configs map[*topic]topicConfig, dropped func(t *topic, key string, reason error)) error {
 	for len(topics) > 0 {
 		refused, err := r.tryAlike(ctx, topics, configs)
 		topics = filter(topics, func(t *topic) bool { return refused[t] != nil })
@@ -20,11 +20,11 @@ func (r *replay) dropRefused(ctx context.Context, topics []*topic, configs map[*
 			return err
 		}
 		// A refusal doesn't name its key. So this finds the keys of one topic, and assumes that others have the same.
-		first, accepted := topics[0], config{}
+		first, accepted := topics[0], topicConfig{}
 		all := maps.Clone(configs[first])
 		for _, key := range slices.Sorted(maps.Keys(all)) {
 			accepted[key] = all[key]
-			refused, err := r.try(ctx, topics[:1], map[*topic]config{first: accepted})
+			refused, err := r.try(ctx, topics[:1], map[*topic]topicConfig{first: accepted})
 			if err != nil {
 				return err
 			}
@@ -45,7 +45,7 @@ func (r *replay) dropRefused(ctx context.Context, topics []*topic, configs map[*
 }
 
 // tryAlike is like try. Of the new topics with the same settings, it asks for one, because each counts toward the controller's quota.
-func (r *replay) tryAlike(ctx context.Context, topics []*topic, configs map[*topic]config) (map[*topic]error, error) {
+func (r *replay) tryAlike(ctx context.Context, topics []*topic, configs map[*topic]topicConfig) (map[*topic]error, error) {
 	var asked []*topic
 	alike := map[string][]*topic{}
 	for _, t := range topics {
@@ -69,10 +69,10 @@ func (r *replay) tryAlike(ctx context.Context, topics []*topic, configs map[*top
 
 // try returns the topics that the cluster refuses to create or to change with their configurations, and the reasons. It
 // changes nothing.
-func (r *replay) try(ctx context.Context, topics []*topic, configs map[*topic]config) (refused map[*topic]error, _ error) {
+func (r *replay) try(ctx context.Context, topics []*topic, configs map[*topic]topicConfig) (refused map[*topic]error, _ error) {
 	refused = map[*topic]error{}
 	return refused, r.inChunks(ctx, topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
-		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return configs[t] }, true)
+		failed, err := r.configure(ctx, b, chunk, func(t *topic) topicConfig { return configs[t] }, true)
 		for t, reason := range failed {
 			if errors.Is(reason, cluster.ErrTopicExists) {
 				return refuseTaken(t.Name)
@@ -109,7 +109,7 @@ func (r *replay) inChunks(ctx context.Context, topics []*topic, attempt func([]*
 
 // configure creates topics with a configuration, or adds it to them. It returns the errors of those that have failed.
 func (r *replay) configure(
-	ctx context.Context, b cluster.Broker, topics []*topic, configOf func(*topic) config, onlyCheck bool,
+	ctx context.Context, b cluster.Broker, topics []*topic, configOf func(*topic) topicConfig, onlyCheck bool,
 ) (map[*topic]error, error) {
 	var created []cluster.NewTopic
 	changed := map[string]map[string]*string{}

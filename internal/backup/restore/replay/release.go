@@ -41,11 +41,11 @@ func (t *topic) wouldLoseMore() bool {
 		return false
 	}
 	age := time.Now().UnixMilli() - t.totals.Oldest
-	deletes := func(c config) bool {
+	deletes := func(c topicConfig) bool {
 		limit := c.number(retentionTimeKey, -1)
 		return limit >= 0 && limit < age
 	}
-	return deletes(config{retentionTimeKey: *own}) && !deletes(t.old())
+	return deletes(topicConfig{retentionTimeKey: *own}) && !deletes(t.old())
 }
 
 // release gives some topics their own settings, except for retention. The policy comes first: with the wrong one, the

@@ -180,7 +180,7 @@ type replay struct {
 	failure atomic.Pointer[error]
 	report  Report
 	// defaults has what topics are known to inherit in the cluster. defaultsErr says why a broker didn't tell.
-	defaults    config
+	defaults    topicConfig
 	defaultsErr error
 	// gaveWay is set if the restore has left its unfilled topics to somebody else, and holds none of them.
 	gaveWay bool
@@ -190,7 +190,7 @@ func newReplay(opts Options, backup Backup, journal *Journal) *replay {
 	return &replay{
 		Options: opts, Backup: backup, journal: journal, leaders: cluster.NewLeaders(opts.Cluster.Metadata),
 		sendLimit: byterate.New(opts.Rate), readLimit: byterate.New(opts.Rate), report: Report{Left: map[string]error{}},
-		defaults: config{},
+		defaults: topicConfig{},
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 // the topic's own ones, and stay.
 func refuseHeld(topics []*topic, current map[string]cluster.TopicConfig) error {
 	for _, t := range topics {
-		held := config(current[t.Name].Own).with(nil)
+		held := topicConfig(current[t.Name].Own).with(nil)
 		maps.DeleteFunc(held, func(key, value string) bool { return !t.isSetByRestore(key, value) })
 		if len(held) == 0 {
 			continue

@@ -199,7 +199,7 @@ func (r *replay) noteSelections() {
 	for _, t := range r.topics {
 		t.Largest = max(t.Largest, int64(t.totals.Largest))
 		if t.Config == nil {
-			t.Config = config(t.source.Config).with(nil)
+			t.Config = topicConfig(t.source.Config).with(nil)
 		}
 		for _, p := range t.parts {
 			switch {

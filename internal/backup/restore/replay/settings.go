@@ -15,14 +15,14 @@ type draft struct {
 	// current is empty for a new topic.
 	current cluster.TopicConfig
 	// added has the settings that the topic gets from the backup, and held those that replace them during the restore.
-	added, held config
+	added, held topicConfig
 	// keyless, if not empty, says where the backup has a record without a key.
 	keyless string
 }
 
 // own returns the keys that are set for the topic in the end, and effective all that then apply.
-func (d *draft) own() config       { return d.added.with(d.current.Own) }
-func (d *draft) effective() config { return config(d.current.Inherited).with(d.own()) }
+func (d *draft) own() topicConfig       { return d.added.with(d.current.Own) }
+func (d *draft) effective() topicConfig { return topicConfig(d.current.Inherited).with(d.own()) }
 
 // startsCompaction reports whether a topic exists, and only the backup's policy makes it a compacted one. A registry's topic
 // doesn't count: it gets its policy at once, because a registry may start at any time.
@@ -90,7 +90,7 @@ func (t *topic) adopt(d *draft) error {
 
 // addSettings sets added, without the settings that the cluster refuses. listSettings names what a topic lacks.
 func (r *replay) addSettings(ctx context.Context, topics []*topic, drafts map[*topic]*draft) error {
-	asked := map[*topic]config{}
+	asked := map[*topic]topicConfig{}
 	for _, t := range topics {
 		d := drafts[t]
 		d.added = t.backupSettings(d.current)
@@ -115,15 +115,15 @@ func (r *replay) addSettings(ctx context.Context, topics []*topic, drafts map[*t
 
 // backupSettings returns those settings of the backup that a topic gets. It keeps what was set for it in the cluster. If it has
 // records, it gets no others either: they might delete these.
-func (t *topic) backupSettings(current cluster.TopicConfig) config {
-	added := config{}
+func (t *topic) backupSettings(current cluster.TopicConfig) topicConfig {
+	added := topicConfig{}
 	for key, value := range t.source.Config {
 		_, set := current.Own[key]
 		if !set && !t.Append {
 			added[key] = value
 		}
 	}
-	if !t.Append && config(current.Inherited).compacts() && !added.with(current.Own).has(policyKey) {
+	if !t.Append && topicConfig(current.Inherited).compacts() && !added.with(current.Own).has(policyKey) {
 		added[policyKey] = "delete" // as in the backup
 	}
 	if t.Replicas > 0 && added.number(minInSyncKey, 0) > int64(t.Replicas) {

@@ -51,7 +51,7 @@ func (r *replay) planSettingsAgain(ctx context.Context, topics []*topic, current
 // compareSettings finds the settings that have changed in the backup, and refuses another policy. listSettings names the others. They
 // aren't applied, because they may delete records, or undo what the user has chosen. But a retention that is still off changes in the script.
 func (r *replay) compareSettings(t *topic, c cluster.TopicConfig) error {
-	wanted := config(t.source.Config)
+	wanted := topicConfig(t.source.Config)
 	effective := effectiveConfig(c)
 	var flags []string
 	for _, key := range slices.Sorted(maps.Keys(t.Config.with(wanted))) {

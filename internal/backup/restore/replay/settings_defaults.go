@@ -6,8 +6,7 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/properties"
-	storeconfig "klogfs/logstore/config"
+	"klogfs/logstore/config"
 )
 
 // outlook says which settings a topic ends with. Each run finds that anew, so that it follows changes in both clusters.
@@ -15,16 +14,16 @@ type outlook struct {
 	// exists is false for a new topic in a dry run.
 	exists bool
 	// own has the keys that are set for the topic while it gets its records, unless unreadable says why they are unknown.
-	own        config
+	own        topicConfig
 	unreadable error
 	// raised has the old values that the topic gets, because the cluster's defaults may keep less.
-	raised config
+	raised topicConfig
 	// stuck has the keys of Final that the cluster has refused to change.
 	stuck []string
 }
 
 // old returns the values that are known to have applied to the topic in the backup.
-func (t *topic) old() config { return config(t.source.Inherited).with(t.source.Config) }
+func (t *topic) old() topicConfig { return topicConfig(t.source.Inherited).with(t.source.Config) }
 
 // isOff reports whether a key is left to the script for retention.
 func (t *topic) isOff(key string) bool {
@@ -52,7 +51,7 @@ func (t *topic) raisedPlan() Plan {
 }
 
 // ownInTheEnd returns the keys that are set for the topic once the script for retention has run.
-func (t *topic) ownInTheEnd() config {
+func (t *topic) ownInTheEnd() topicConfig {
 	later := t.raisedPlan().Final
 	maps.Copy(later, t.Retention)
 	own := t.own.with(nil)
@@ -79,7 +78,7 @@ func (r *replay) planRaises(ctx context.Context) error {
 	for _, t := range r.topics {
 		t.raised = t.toRaise(r.defaults)
 	}
-	for _, key := range properties.KeepingKeys {
+	for _, key := range config.KeepingKeys {
 		topics := filter(r.topics, func(t *topic) bool { return t.raised.has(key) })
 		refused, err := r.tryValues(ctx, topics, key, func(t *topic) *string { return new(t.raised[key]) })
 		if err != nil {
@@ -95,14 +94,14 @@ func (r *replay) planRaises(ctx context.Context) error {
 }
 
 // toRaise returns the old values of the keys for which the topic would get a default that may keep less.
-func (t *topic) toRaise(defaults config) config {
-	raised := config{}
+func (t *topic) toRaise(defaults topicConfig) topicConfig {
+	raised := topicConfig{}
 	old := t.old()
 	own := t.ownInTheEnd()
-	for _, key := range properties.KeepingKeys {
+	for _, key := range config.KeepingKeys {
 		// A catch-up changes only the script, because the user may have chosen the other settings.
 		mayRaise := t.isOff(key) || !t.Again && t.unreadable == nil && defaults.has(key)
-		if mayRaise && !own.has(key) && properties.KeepsLess(defaults[key], old[key]) {
+		if mayRaise && !own.has(key) && config.KeepsLess(defaults[key], old[key]) {
 			raised[key] = old[key]
 		}
 	}
@@ -162,7 +161,7 @@ func (r *replay) readDefaults(ctx context.Context) {
 		}
 		names := slices.Sorted(maps.Keys(others))
 		err := r.Cluster.TopicConfigsOf(ctx, v.Any, names[:min(len(names), mostAsked)], func(_ string, c cluster.TopicConfig) {
-			r.defaults = config(c.Inherited).with(r.defaults)
+			r.defaults = topicConfig(c.Inherited).with(r.defaults)
 		})
 		if err != nil || len(r.topics) == 0 || !r.topics[0].exists {
 			return err
@@ -174,9 +173,9 @@ func (r *replay) readDefaults(ctx context.Context) {
 }
 
 // noteServer adds the defaults that some server properties give.
-func (r *replay) noteServer(server storeconfig.Server) {
-	for key, v := range storeconfig.Effective(server.InMilliseconds(), nil) {
-		if v.Source == storeconfig.SourceStore && !r.defaults.has(key) {
+func (r *replay) noteServer(server config.Server) {
+	for key, v := range config.Effective(server.InMilliseconds(), nil) {
+		if v.Source == config.SourceStore && !r.defaults.has(key) {
 			r.defaults[key] = v.Value
 		}
 	}
@@ -190,9 +189,9 @@ func (r *replay) tryValues(ctx context.Context, topics []*topic, key string, val
 		return nil, err
 	}
 	missing := filter(topics, func(t *topic) bool { return !t.exists && value(t) != nil })
-	configs := map[*topic]config{}
+	configs := map[*topic]topicConfig{}
 	for _, t := range missing {
-		configs[t] = config{key: *value(t)}
+		configs[t] = topicConfig{key: *value(t)}
 	}
 	notCreated, err := r.tryAlike(ctx, missing, configs)
 	maps.Copy(refused, notCreated)

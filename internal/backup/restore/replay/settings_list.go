@@ -12,7 +12,7 @@ import (
 	"klogfs/internal/backup/restore/checklist"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/properties"
+	"klogfs/logstore/config"
 )
 
 const settingsSubject = "settings"
@@ -90,14 +90,14 @@ func (r *replay) findUnseen(t *topic, all findings) {
 	if t.source.Unsaved {
 		all.add(t, checklist.Unseen, "the mirror couldn't save the newest settings: its status.json says why")
 	}
-	isAssumed := config(t.source.Inherited).has(maxBatchKey) // a store doesn't save its message.max.bytes
+	isAssumed := topicConfig(t.source.Inherited).has(maxBatchKey) // a store doesn't save its message.max.bytes
 	if isAssumed && t.Largest > max(old.number(maxBatchKey, 0), effective.number(maxBatchKey, 0)) {
 		all.add(t, checklist.Differs, fmt.Sprintf("the backup has a batch of %d bytes, which the target would refuse: raise %s", t.Largest, maxBatchKey))
 	}
 	var unknown, unseen, raised []string
-	for _, key := range properties.KeepingKeys {
+	for _, key := range config.KeepingKeys {
 		switch {
-		case !properties.HasEffect(key, effective.deletes(), effective.compacts()):
+		case !config.HasEffect(key, effective.deletes(), effective.compacts()):
 		case !old.has(key):
 			unknown = append(unknown, key)
 		case t.raised.has(key) && !r.defaults.has(key):
@@ -130,13 +130,13 @@ func (r *replay) differingKeys(t *topic) (keys []string) {
 		switch {
 		case key == policyKey:
 			differs = !effective.hasPolicyOf(old)
-		case config(t.source.Config).has(key):
+		case topicConfig(t.source.Config).has(key):
 			differs = !isSameValue(effective[key], old[key])
 		case !old.has(key):
 			differs = t.Config.has(key) || slices.Contains(t.stuck, key)
-		case !effective.has(key), !properties.HasEffect(key, effective.deletes(), effective.compacts()):
-		case slices.Contains(properties.KeepingKeys, key) && !t.Config.has(key):
-			differs = properties.KeepsLess(effective[key], old[key])
+		case !effective.has(key), !config.HasEffect(key, effective.deletes(), effective.compacts()):
+		case slices.Contains(config.KeepingKeys, key) && !t.Config.has(key):
+			differs = config.KeepsLess(effective[key], old[key])
 		case own.has(key), key == timestampTypeKey:
 			differs = !isSameValue(effective[key], old[key])
 		}
@@ -159,7 +159,7 @@ func isSameValue(a, b string) bool {
 // remedy returns the value to set for a key that differs, or nil if the topic should inherit it.
 func (r *replay) remedy(t *topic, key string) *string {
 	value, known := t.old()[key]
-	if !known || !config(t.source.Config).has(key) && r.defaults[key] == value {
+	if !known || !topicConfig(t.source.Config).has(key) && r.defaults[key] == value {
 		return nil
 	}
 	return &value
@@ -167,7 +167,7 @@ func (r *replay) remedy(t *topic, key string) *string {
 
 // describeDifference describes a key that differs. refusal is the cluster's answer to the remedy.
 func (r *replay) describeDifference(t *topic, key string, refusal error) finding {
-	show := func(c config) string {
+	show := func(c topicConfig) string {
 		if !c.has(key) {
 			return "no " + key
 		}

@@ -119,7 +119,7 @@ type topicState struct {
 	// Again is set if an earlier round has restored the topic.
 	Again bool `json:"again,omitempty"`
 	// Config has the backup's settings, without the changes that the cluster's topic lacks.
-	Config config `json:"config"`
+	Config topicConfig `json:"config"`
 	// LeftOut is set if this round doesn't have the topic. Gone is set if no round will, because the backup has lost it.
 	LeftOut bool `json:"leftOut,omitempty"`
 	Gone    bool `json:"gone,omitempty"`

@@ -23,7 +23,7 @@ func (r *replay) createTopics(ctx context.Context, topics []*topic) error {
 	var doubtful []*topic // an earlier run or a lost request may have created them, or somebody else
 	err := r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
 		chunk = filter(chunk, (*topic).needsSettings)
-		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return t.First }, false)
+		failed, err := r.configure(ctx, b, chunk, func(t *topic) topicConfig { return t.First }, false)
 		for _, t := range chunk {
 			if errors.Is(failed[t], cluster.ErrTopicExists) && t.Create && !asked[t] && !r.journal.Resumes {
 				lost = append(lost, t)

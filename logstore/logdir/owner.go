@@ -1,5 +1,4 @@
-// Package owner finds the process that a log directory belongs to. A directory that was set aside belongs to the mirror around it.
-package owner
+package logdir
 
 import (
 	"path/filepath"
@@ -7,12 +6,13 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/logdir"
 )
 
-// Mirror returns the mirror that has set a directory aside. It has the schemas, and may have set aside more of the
+// A log directory belongs to the process that writes it. One that was set aside belongs to the mirror around it.
+
+// OwningMirror returns the mirror that has set a directory aside. It has the schemas, and may have set aside more of the
 // topic. ok is false for any other directory, and for one that was moved out of its mirror.
-func Mirror(d disk.FS, dir string) (root string, ok bool) {
+func OwningMirror(d disk.FS, dir string) (root string, ok bool) {
 	dir, err := location.Abs(dir)
 	if _, aside := layout.ParseAsideName(filepath.Base(dir)); err != nil || !aside {
 		return "", false
@@ -22,10 +22,10 @@ func Mirror(d disk.FS, dir string) (root string, ok bool) {
 	return root, err == nil
 }
 
-// Dir returns the directory that the writer of a log directory has opened. A mirror adds to the records that the cluster has
+// WritersDir returns the directory that the writer of a log directory has opened. A mirror adds to the records that the cluster has
 // deleted early, but never to a deleted topic.
-func Dir(d disk.FS, dir string) string {
-	root, ok := Mirror(d, dir)
+func WritersDir(d disk.FS, dir string) string {
+	root, ok := OwningMirror(d, dir)
 	if !ok {
 		return dir
 	}
@@ -37,5 +37,5 @@ func Dir(d disk.FS, dir string) string {
 
 // HasLock reports whether a writer of a log directory holds its lock. A bucket has no locks.
 func HasLock(d disk.FS, dir string) (bool, error) {
-	return d.Locked(filepath.Join(Dir(d, dir), logdir.LockFile))
+	return d.Locked(filepath.Join(WritersDir(d, dir), LockFile))
 }

@@ -1,4 +1,4 @@
-package properties
+package config
 
 import (
 	_ "embed"
@@ -34,8 +34,8 @@ func IsUnread(key string) bool {
 // UnreadKeys returns those of Kafka's keys, sorted.
 func UnreadKeys() []string { return slices.Sorted(maps.Keys(unreadDefaults())) }
 
-// Flags are the flags of the endpoint that stand for server properties.
-type Flags struct{ AllowDelete, AnyReplicationFactor bool }
+// ServerFlags are the flags of the endpoint that stand for server properties.
+type ServerFlags struct{ AllowDelete, AnyReplicationFactor bool }
 
 // An Objection says that klogfs won't do what a server property asks for.
 type Objection struct {
@@ -45,9 +45,9 @@ type Objection struct {
 	Grave bool
 }
 
-// Judge returns the objection to a property for which IsUnread is true. It returns nil if klogfs does what the value asks
+// JudgeUnread returns the objection to a property for which IsUnread is true. It returns nil if klogfs does what the value asks
 // for anyway, or if the value can't matter on one node.
-func Judge(key, value string, flags Flags) *Objection {
+func JudgeUnread(key, value string, flags ServerFlags) *Objection {
 	switch {
 	case strings.HasSuffix(key, ".replication.factor") && !strings.HasPrefix(key, "confluent."):
 		return judgeReplication(value, flags)
@@ -70,7 +70,7 @@ func Judge(key, value string, flags Flags) *Objection {
 	return &Objection{Advice: "klogfs has no such setting"}
 }
 
-func judgeReplication(value string, flags Flags) *Objection {
+func judgeReplication(value string, flags ServerFlags) *Objection {
 	factor, err := strconv.ParseInt(value, 10, 16)
 	switch {
 	case err != nil || factor < 1:
@@ -81,7 +81,7 @@ func judgeReplication(value string, flags Flags) *Objection {
 	return nil
 }
 
-func judgeDeletion(value string, flags Flags) *Objection {
+func judgeDeletion(value string, flags ServerFlags) *Objection {
 	value = strings.ToLower(value)
 	err := boolean(value)
 	switch {

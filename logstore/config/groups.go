@@ -1,10 +1,8 @@
-// Package properties knows the keys of Kafka's configuration that package config doesn't name: those that only
-// the endpoint for Kafka's clients reads, and those for features that one node lacks.
-package properties
+package config
 
 import "strings"
 
-// Server properties for groups. Package config has their defaults, and checks their values.
+// Server properties for groups, which only the endpoint for Kafka's clients reads.
 const (
 	OffsetsRetentionCheck  = "offsets.retention.check.interval.ms"
 	GroupMinSessionTimeout = "group.min.session.timeout.ms"

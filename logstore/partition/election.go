@@ -1,38 +1,36 @@
-// Package election chooses the best of the replicas that the disks of several brokers have of a partition.
-package election
+package partition
 
 import (
 	"cmp"
 	"slices"
 
-	"klogfs/logstore/partition"
 )
 
-// Candidate is the state of a replica.
+// Candidate is the state of one of the replicas that the disks of several brokers have of a partition.
 type Candidate struct {
-	Log        *partition.Log
+	Log        *Log
 	Usable     bool
 	Start, End int64
 	// Confirmed is like End, but without a last batch whose base offset may be damaged.
 	Confirmed int64
-	// Elected is the result of the function Elected.
+	// Elected is the result of ElectedEpoch.
 	Elected int32
 }
 
-// Describe returns the state of a log as it was last read.
-func Describe(log *partition.Log) Candidate {
+// AsCandidate returns the state of a log as it was last read.
+func AsCandidate(log *Log) Candidate {
 	c := Candidate{Log: log, Start: log.LogStartOffset(), End: log.EndOffset()}
 	c.Confirmed = min(log.ConfirmedEnd(), c.End)
 	if log.CheckUsable() == nil {
 		epoch, err := log.LeaderEpoch()
 		c.Usable = err == nil
-		c.Elected = Elected(log, epoch, c.Confirmed)
+		c.Elected = ElectedEpoch(log, epoch, c.Confirmed)
 	}
 	return c
 }
 
-// Elected returns the newest epoch of a log's checkpoint. Unlike its leader epoch, a flipped bit in a batch doesn't change that.
-func Elected(log *partition.Log, leaderEpoch int32, confirmed int64) int32 {
+// ElectedEpoch returns the newest epoch of a log's checkpoint. Unlike its leader epoch, a flipped bit in a batch doesn't change that.
+func ElectedEpoch(log *Log, leaderEpoch int32, confirmed int64) int32 {
 	if log.Writable() { // an own store has no other replica
 		return leaderEpoch
 	}
@@ -40,13 +38,13 @@ func Elected(log *partition.Log, leaderEpoch int32, confirmed int64) int32 {
 	if len(epochs) == 0 { // without them, only the batches tell
 		return leaderEpoch
 	}
-	return partition.EpochAt(epochs, confirmed)
+	return EpochAt(epochs, confirmed)
 }
 
-// Best returns the index of the best replica, of which there must be one. It goes as an election does: by leader epoch, and
+// BestCandidate returns the index of the best replica, of which there must be one. It goes as an election does: by leader epoch, and
 // then by length. A replica with an older epoch may be longer, but then its last records were never committed. Less doubt, less
 // damage and a lower index break a tie.
-func Best(all []Candidate) int {
+func BestCandidate(all []Candidate) int {
 	usable := func(c Candidate) int {
 		if c.Usable {
 			return 1

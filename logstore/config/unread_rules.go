@@ -1,4 +1,4 @@
-package properties
+package config
 
 // asKlogfs has the values that say what klogfs does, for the keys where Kafka's default doesn't.
 var asKlogfs = map[string][]string{
