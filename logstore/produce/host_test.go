@@ -136,7 +136,7 @@ func TestHostLimitsUnfinishedLines(t *testing.T) {
 	for _, end := range []string{"and too long", strings.Repeat("x", pieceBytes)} {
 		p, _ := newProducer(t, nil)
 		w, host := NewLineWriter(p, format.Values), &testHost{limit: 10}
-		w.SetHost(host)
+		w.SetHost(Host{Hold: host.Hold, Warn: host.Warn})
 		write(t, w, "a long line that ends here\nbegun")
 		if _, err := w.Write([]byte(" one\ntwo\n" + end)); !errors.Is(err, errHost) || host.held != len("begun") || p.EndOffset() != 1 {
 			t.Errorf("got %v and %d records, and the writer holds %d bytes", err, p.EndOffset(), host.held)
@@ -156,7 +156,8 @@ func TestLineWithGapIsRefused(t *testing.T) {
 		for _, rest := range [][]string{{"\n"}, {"end\n"}, {"more", "end\n"}} {
 			p, _ := newProducer(t, nil)
 			w := NewLineWriter(p, format.Values)
-			w.SetHost(&testHost{limit: 10})
+			host := &testHost{limit: 10}
+w.SetHost(Host{Hold: host.Hold})
 			write(t, w, "first\n"+begun)
 			for _, piece := range append([]string{"a part that is too long"}, rest...) {
 				if _, err := w.Write([]byte(piece)); errors.Is(err, errHost) == (piece == "more") {
@@ -195,7 +196,7 @@ func TestInputEndsWithinLine(t *testing.T) {
 	for input, want := range map[string]string{"a": "", "a\nb\n": "", "a|b": "", "a\nb\nc": "3: the input ends within a line"} {
 		p, _ := newProducer(t, nil)
 		w, host := NewLineWriter(p, format.Values), &testHost{limit: 10}
-		w.SetHost(host)
+		w.SetHost(Host{Hold: host.Hold, Warn: host.Warn})
 		for part := range strings.SplitSeq(input, "|") {
 			if err := writeInPieces(w, part, 3); err != nil {
 				t.Fatal(err)

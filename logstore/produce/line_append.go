@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/format"
 )
 
@@ -16,7 +15,7 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		w.advance(1)
 		return from, nil
 	}
-	queue, isBehind := w.host.(hosts.Queueing)
+	isBehind := w.host.Queue != nil
 	if to, ok := w.to.(gatherer); ok && !isBehind && w.mayGather(b[from:]) {
 		p := to.producer()
 		g := &p.gatherings[w.syntax.Format]
@@ -28,7 +27,7 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		}
 	}
 	if isBehind {
-		return w.appendBehind(ctx, queue, b, from)
+		return w.appendBehind(ctx, b, from)
 	}
 	e, err := w.encode(b, from, false)
 	if err != nil {
@@ -52,11 +51,11 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 }
 
 // appendBehind checks lines, and leaves them to the host.
-func (w *LineWriter) appendBehind(ctx context.Context, to hosts.Queueing, b []byte, from int) (int, error) {
+func (w *LineWriter) appendBehind(ctx context.Context, b []byte, from int) (int, error) {
 	if err := w.check(b, from); err != nil {
 		return 0, err
 	}
-	if err := to.Queue(ctx, w.lines+countLines(b[:from])+1, w.pending, b[from:]); err != nil {
+	if err := w.host.Queue(ctx, w.lines+countLines(b[:from])+1, w.pending, b[from:]); err != nil {
 		return 0, err
 	}
 	w.advance(countLines(b))

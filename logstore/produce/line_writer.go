@@ -187,7 +187,7 @@ func (w *LineWriter) endLine(ctx context.Context) error {
 	mayBeCut := w.lines > w.flushed && len(text) > 0 && !w.syntax.IsBlank(text)
 	w.flushed = w.lines + 1
 	_, err := w.WriteContext(ctx, newline)
-	if err == nil && mayBeCut && w.host != nil {
+	if err == nil && mayBeCut && w.host.Warn != nil {
 		w.host.Warn(w.lines, "the input ends within a line", "the last line has no newline, and is stored as it is; "+
 			"if its writer was interrupted, that record is cut off")
 	}

@@ -46,7 +46,7 @@ func TestWritersThatFail(t *testing.T) {
 	}
 }
 
-// modelFile is an open file of a topic. It is also the Target and the Host of its writer.
+// modelFile is an open file of a topic. It is also the Target of its writer.
 type modelFile struct {
 	random *rand.Rand
 	w      *LineWriter
@@ -92,7 +92,7 @@ func newModelFile(random *rand.Rand) *modelFile {
 		f.logs = append(f.logs, &modelLog{f: f, isCluster: isCluster})
 	}
 	f.w = NewLineWriter(f, oneOf(random, format.Values, format.TSV))
-	f.w.SetHost(f)
+	f.w.SetHost(Host{Predecessors: f.Predecessors})
 	return f
 }
 
@@ -100,8 +100,6 @@ func oneOf[T any](random *rand.Rand, choices ...T) T { return choices[random.Int
 
 func (f *modelFile) Name() string                   { return "t" }
 func (f *modelFile) Config() config.Topic           { return f.config }
-func (f *modelFile) Hold(int) error                 { return nil }
-func (f *modelFile) Warn(int64, string, string)     {}
 func (f *modelFile) Choose(int) ([]Log, int, error) { return f.logs, f.random.IntN(len(f.logs)), nil }
 
 func (f *modelFile) Refuse(line partition.RefusedLine) {

@@ -9,7 +9,6 @@ import (
 	"hash/crc64"
 	"slices"
 
-	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 )
@@ -94,7 +93,7 @@ func (w *LineWriter) isFinal(err error) bool {
 	if lost, ok := errors.AsType[*LostLines](err); ok {
 		return lost != w.loss
 	}
-	if _, isBehind := w.host.(hosts.Queueing); isBehind { // the error is that of earlier lines
+	if w.host.Queue != nil { // the error is that of earlier lines
 		return false
 	}
 	return errors.Is(err, ErrTooLarge) || errors.Is(err, config.ErrInvalidRecord) || errors.Is(err, ErrUnrepeatable)
@@ -232,9 +231,9 @@ func (r *repeatedWrite) warn(line int64) {
 	} else if r.leftOut > 1 {
 		except = fmt.Sprintf(", except for %d of the lines %d to %d", r.leftOut, r.first, r.last)
 	}
-	if host, ok := r.w.host.(hosts.Amending[*LostLines]); ok && r.leftOut > 0 {
-		host.Amend(r.loss, fmt.Sprintf("the write was repeated, and the input is stored from line %d on%s", line, except))
-	} else if r.w.host != nil {
+	if r.w.host.Amend != nil && r.leftOut > 0 {
+		r.w.host.Amend(r.loss, fmt.Sprintf("the write was repeated, and the input is stored from line %d on%s", line, except))
+	} else if r.w.host.Warn != nil {
 		r.w.host.Warn(line, "a failed write was repeated", "the input is stored from this line on"+except)
 	}
 }

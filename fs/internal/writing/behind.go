@@ -70,14 +70,8 @@ type writeBehind struct {
 	progress chan struct{}
 }
 
-// behindHost is the produce.Host of a file with a writeBehind.
-type behindHost struct {
-	*lines
-	*writeBehind
-}
-
-// startBehind lets the writes to a file return before their lines are stored. It returns the host for its writer.
-func (h *lines) startBehind(router *admission.Router) produce.Host {
+// startBehind lets the writes to a file return before their lines are stored.
+func (h *lines) startBehind(router *admission.Router) {
 	storing := h.node.NewWriter().(*produce.LineWriter)
 	storing.SetRouter(router.Checked())
 	h.behind = &writeBehind{
@@ -91,7 +85,6 @@ func (h *lines) startBehind(router *admission.Router) produce.Host {
 		progress: make(chan struct{}),
 		most:     chunkBytes(h.node.To),
 	}
-	return behindHost{h, h.behind}
 }
 
 // Queue takes whole lines, or returns an error. The first one has a number, and begins with start. Without memory to keep

@@ -99,7 +99,10 @@ func setHost(w source.Writer, host produce.Host) {
 	}
 }
 
-// Warn implements produce.Host.
+// host returns what any writer asks of its file.
+func (h *handle) host() produce.Host { return produce.Host{Hold: h.Hold, Warn: h.Warn} }
+
+// Warn reports a line that is stored, but probably not as the user means it.
 func (h *handle) Warn(line int64, message, detail string) {
 	h.all.mount.Warn(h.node.Path, line, message, detail)
 }

@@ -223,7 +223,7 @@ func (w *keyWriter) store(ctx context.Context) error {
 func (w *keyWriter) restart() {
 	_ = w.h.Hold(0) // only growth is refused
 	w.ValueWriter = w.log.NewValueWriter(w.key)
-	w.SetHost(w.h)
+	w.SetHost(w.h.host())
 	w.SetRouter(w.router)
 	w.base = keyRecord{}
 	w.replaces = false

@@ -11,7 +11,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
-	"klogfs/internal/logstore/hosts"
 	"klogfs/logstore/produce"
 )
 
@@ -26,26 +25,17 @@ type lines struct {
 	stopped error
 }
 
-// lineHost is all that a produce.LineWriter asks of any host.
-type lineHost interface {
-	produce.Host
-	hosts.Shared
-	hosts.Amending[*produce.LostLines]
-}
-
-var (
-	_ gofs.FileSetlker = (*lines)(nil)
-	_ lineHost         = (*lines)(nil)
-	_ lineHost         = behindHost{}
-	_ hosts.Queueing   = behindHost{}
-)
+var _ gofs.FileSetlker = (*lines)(nil)
 
 func newLines(common *handle) *lines {
 	h := &lines{handle: common}
-	var host produce.Host = h
+	host := h.host()
+	host.Predecessors = h.Predecessors
+	host.Amend = h.Amend
 	router := h.route()
 	if _, hasLines := h.w.(*produce.LineWriter); hasLines && h.all.opts.WriteBehind && !h.sync {
-		host = h.startBehind(router)
+		h.startBehind(router)
+host.Queue = h.behind.Queue
 	}
 	setHost(h.w, host)
 	return h

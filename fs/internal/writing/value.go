@@ -28,7 +28,7 @@ type value struct {
 }
 
 func newValue(h *handle, content source.ValueWriter, flags uint32) value {
-	setHost(content, h)
+	setHost(content, h.host())
 	return value{handle: h, content: content, emptied: flags&(syscall.O_TRUNC|syscall.O_CREAT) != 0}
 }
 
