@@ -12,7 +12,6 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
@@ -339,9 +338,9 @@ func (s *Store) writeCheckpoints(d *logdir.Dir) error {
 // writeNewCheckpoints writes the checkpoint files that have changed (LogManager.checkpointLogRecoveryOffsets).
 func (s *Store) writeNewCheckpoints() {
 	for _, d := range s.dirs {
-		inbucket.Changes(d).RLock()
+		d.Changes.RLock()
 		s.reportCheckpoints(d, errors.Join(s.writeCheckpoints(d), d.WriteCleaned()))
-		inbucket.Changes(d).RUnlock()
+		d.Changes.RUnlock()
 	}
 }
 

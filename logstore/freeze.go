@@ -1,7 +1,5 @@
 package logstore
 
-import "klogfs/logstore/inbucket"
-
 // Freeze makes the directory consistent, and keeps it so while snapshot runs. The caller must not append, truncate,
 // delete records or change topics meanwhile. The cleaner may run: Freeze waits only while it renames files. After an
 // error, snapshot wasn't called.
@@ -9,13 +7,13 @@ import "klogfs/logstore/inbucket"
 // In a bucket, such a state can be opened without reading any records.
 func (m *Mirror) Freeze(snapshot func()) error {
 	s, d := m.s, m.s.dirs[0]
-	inbucket.Changes(d).Lock()
-	defer inbucket.Changes(d).Unlock()
+	d.Changes.Lock()
+	defer d.Changes.Unlock()
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
 	for _, p := range s.catalog.all() {
-		if err := inbucket.SummarizeLog(p.log); err != nil {
+		if err := p.log.WriteSummary(); err != nil {
 			return err
 		}
 	}

@@ -54,7 +54,7 @@ func (p *Partition) listWithManifest() ([]raw.File, error) {
 // manifestSamples returns how many samples identify a segment. In a bucket, each one would be a download.
 func (p *Partition) manifestSamples() uint8 {
 	compacted := p.log.Config().Compact || p.log.EverCleaned()
-	if compacted && inbucket.Of(p.log.Env) == nil {
+	if compacted && p.log.Env.Bucket == nil {
 		return manifest.Samples
 	}
 	return 0

@@ -284,7 +284,7 @@ func (s *Store) Partitions() []*Partition {
 
 // openDeferred opens logs in a bucket several at a time. Otherwise, each would wait for a request when it is first used.
 func (s *Store) openDeferred(parts []*Partition) {
-	if s.Writable() || len(parts) == 0 || inbucket.Of(parts[0].log.Env) == nil {
+	if s.Writable() || len(parts) == 0 || parts[0].log.Env.Bucket == nil {
 		return
 	}
 	const atOnce = 32

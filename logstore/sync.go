@@ -4,7 +4,6 @@ import (
 	"errors"
 	"log/slog"
 
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -62,9 +61,9 @@ func (s *Store) syncRolled() {
 				outdated[p.Dir] = true
 			}
 			for d := range outdated {
-				inbucket.Changes(d).RLock()
+				d.Changes.RLock()
 				s.reportCheckpoints(d, s.writeCheckpoints(d))
-				inbucket.Changes(d).RUnlock()
+				d.Changes.RUnlock()
 			}
 		}
 	}

@@ -23,7 +23,7 @@ func (d *dirtyLog) dueInBucket() bool {
 	if d.ratio() > max(d.log.Config().MinCleanableRatio, bucketRatio) {
 		return true
 	}
-	since := config.SubMs(d.log.Shared.Now(), inbucket.Of(d.log.Env).CleanedAt.Load())
+	since := config.SubMs(d.log.Shared.Now(), d.log.Env.Bucket.CleanedAt.Load())
 	// A clock that was set back far must not stop the cleaner.
 	return d.overdue && (since >= bucketPause.Milliseconds() || since < -bucketPause.Milliseconds())
 }
@@ -39,14 +39,14 @@ func overdueInBucket(s *segment.Segment, first bool, now, lag int64) (bool, erro
 	if old := newest > 0 && newest < limit; err != nil || old || !first {
 		return old, err
 	}
-	known := inbucket.Of(s.Env).FirstDirty.Load()
+	known := s.Env.Bucket.FirstDirty.Load()
 	if known == nil || known.Base != s.Base || known.Size != s.Size() {
 		h, err := s.Header(0)
 		if err != nil {
 			return false, err
 		}
 		known = &inbucket.FirstBatch{Base: s.Base, Size: s.Size(), Timestamp: h.MaxTimestamp}
-		inbucket.Of(s.Env).FirstDirty.Store(known)
+		s.Env.Bucket.FirstDirty.Store(known)
 	}
 	return known.Timestamp > 0 && known.Timestamp < limit, nil
 }

@@ -15,7 +15,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/logstore/config"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
@@ -132,7 +131,7 @@ func (c *Cleaner) CleanDirty(ctx context.Context, some []*Compactor) {
 func (c *Cleaner) writeCheckpoints(logs []*Compactor) {
 	written := map[*logdir.Dir]bool{}
 	for _, l := range logs {
-		if written[l.Dir] || !l.Env.Own || inbucket.Of(l.Env) != nil || c.env.Closed.Load() {
+		if written[l.Dir] || !l.Env.Own || l.Env.Bucket != nil || c.env.Closed.Load() {
 			continue
 		}
 		written[l.Dir] = true
@@ -159,7 +158,7 @@ func (c *Cleaner) prepareAll(ctx context.Context, logs []*Compactor) {
 // cleaned. That must not be on record for a log that isn't durable, because its records may still get lost.
 func (c *Cleaner) prepare(ctx context.Context, logs ...dirtyLog) error {
 	if len(logs) > 0 { // a mirror has only one directory
-		changes := inbucket.Changes(logs[0].log.Dir)
+		changes := &logs[0].log.Dir.Changes
 		changes.RLock()
 		defer changes.RUnlock()
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"klogfs/logstore/config"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/partition"
 )
@@ -100,7 +99,7 @@ func (l *Compactor) due() (ratio float64, due bool) {
 	if err != nil && !l.changed(err) {
 		l.skip(err)
 	}
-	if err == nil && !d.due() && inbucket.Of(l.Env) != nil && l.failure.Swap(nil) != nil { // an outage has ended
+	if err == nil && !d.due() && l.Env.Bucket != nil && l.failure.Swap(nil) != nil { // an outage has ended
 		l.reportUncleanable(nil)
 	}
 	return d.ratio(), err == nil && d.due()
@@ -123,7 +122,7 @@ func (l *Compactor) finish(r *Result, err error) {
 // skip makes the cleaner skip the log for a while.
 func (l *Compactor) skip(cause error) {
 	pause := retryAfter
-	if last := l.failure.Load(); last != nil && inbucket.Of(l.Env) != nil { // each attempt may download the log
+	if last := l.failure.Load(); last != nil && l.Env.Bucket != nil { // each attempt may download the log
 		pause = min(2*last.pause, bucketPause)
 	}
 	l.failure.Store(&failure{cause, config.AddMs(l.Shared.Now(), pause.Milliseconds()), pause})
@@ -133,7 +132,7 @@ func (l *Compactor) skip(cause error) {
 // reportUncleanable logs when the log begins to be skipped and, with a cause of nil, when that ends.
 func (l *Compactor) reportUncleanable(cause error) {
 	what := uncleanable
-	if inbucket.Of(l.Env) != nil {
+	if l.Env.Bucket != nil {
 		what = "log can't be cleaned, retrying in 10 minutes and then less often"
 	}
 	l.Report(slog.LevelError, what, cause)

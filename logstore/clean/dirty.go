@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"klogfs/logstore/config"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )
@@ -34,7 +33,7 @@ func (d *dirtyLog) ratio() float64 {
 
 // due reports whether the cleaner should clean the log without being asked.
 func (d *dirtyLog) due() bool {
-	if inbucket.Of(d.log.Env) != nil {
+	if d.log.Env.Bucket != nil {
 		return d.dirtyBytes > 0 && d.dueInBucket()
 	}
 	return d.dirtyBytes > 0 && (d.overdue || d.ratio() > d.log.Config().MinCleanableRatio)
@@ -90,7 +89,7 @@ func tooYoung(s *segment.Segment, now, lag int64) (bool, error) {
 // overdue reports whether the first batch of a segment is older than the lag in milliseconds
 // (LogCleanerManager.maxCompactionDelay). first is set for the first dirty segment.
 func overdue(s *segment.Segment, first bool, now, lag int64) (bool, error) {
-	if inbucket.Of(s.Env) != nil {
+	if s.Env.Bucket != nil {
 		return overdueInBucket(s, first, now, lag)
 	}
 	if lag == math.MaxInt64 || s.Size() == 0 {

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
 )
 
 // A store remembers the server properties that keep records, or the state of their producers, longer than the defaults do.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
 )
 
 // Server holds values by key of Kafka's server.properties. A store accepts the keys for

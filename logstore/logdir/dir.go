@@ -14,17 +14,15 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
 	"klogfs/internal/base/system"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/locks"
 )
-
-type bucketDir = inbucket.InDir //nolint:unused // package inbucket uses it
 
 // Dir is a log directory.
 type Dir struct {
@@ -46,11 +44,13 @@ type Dir struct {
 	// Entries has what the last listing has found, and Files the files at the root that were read then. Only
 	// the goroutine that lists the directories uses them and Listing.
 	Entries, Files []disk.Info
+	// Changes is held for reading while work in the background changes files, and for writing while a mirror takes a snapshot.
+	// It comes before all locks of partitions but PartitionCleaning, and is never held during a download.
+	Changes sync.RWMutex
 
-	bucketDir //nolint:unused // package inbucket uses it
-	disk      disk.FS
-	log       *slog.Logger
-	lock      io.Closer // nil if the directory isn't locked
+	disk disk.FS
+	log  *slog.Logger
+	lock io.Closer // nil if the directory isn't locked
 	// marked is true if the directory has a marker file.
 	marked atomic.Bool
 	marker markerFile

@@ -7,7 +7,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -47,7 +46,7 @@ func (p *Log) newBookmark() (bookmark []byte, txnIndex string) {
 	const perProducer = 1 << 10 // so that bookmarks are a small part of what is written
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if inbucket.Of(p.Env) != nil {
+	if p.Env.Bucket != nil {
 		return nil, "" // summarize writes it
 	}
 	if p.unmarked < bookmarkInterval+perProducer*int64(len(p.producers.ByID)) || p.lastFetched.NextOffset() != p.EndOffset() {

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"math"
 
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -98,15 +97,15 @@ func (p *Log) removeInterrupted() {
 
 // EndCleaning sets the cleaner's checkpoint unless outdated returns true.
 func (p *Log) EndCleaning(to int64, outdated func() bool) error {
-	inbucket.Changes(p.Dir).RLock()
-	defer inbucket.Changes(p.Dir).RUnlock()
+	p.Dir.Changes.RLock()
+	defer p.Dir.Changes.RUnlock()
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
 	if outdated() {
 		return ErrReplaced
 	}
 	p.RecordCleaned(to)
-	if r := inbucket.Of(p.Env); r != nil {
+	if r := p.Env.Bucket; r != nil {
 		r.CleanedAt.Store(p.Shared.Now())
 	}
 	return nil

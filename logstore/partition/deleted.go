@@ -9,7 +9,6 @@ import (
 
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -57,7 +56,7 @@ func (p *Log) deleteSegments(segs []*segment.Segment, keep int64) error {
 		return layout.IgnoreMissing(err)
 	})
 	delay := config.Milliseconds(p.Env.Config.Load().FileDeleteDelayMs)
-	if inbucket.Of(p.Env) != nil {
+	if p.Env.Bucket != nil {
 		delay = 0 // earlier states keep the files
 	}
 	if err != nil || delay == 0 || p.Dir.RecentlyFull() {

@@ -3,7 +3,6 @@ package partition
 import (
 	"cmp"
 	"slices"
-
 )
 
 // Candidate is the state of one of the replicas that the disks of several brokers have of a partition.

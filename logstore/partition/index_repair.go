@@ -5,7 +5,6 @@ import (
 
 	"klogfs/index"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -36,10 +35,10 @@ func (p *Log) restoreIndexes(files []disk.Info) {
 // saveIndexes writes the index files of a sealed segment whose indexes had to be rebuilt from the
 // log. If the log is being changed, it does nothing: the next reader will rebuild them again.
 func (p *Log) saveIndexes(s *segment.Segment, offsets, times []byte) {
-	if !p.Env.Own || s.HasSwapSuffix() || !s.Sealed() || !inbucket.Changes(p.Dir).TryRLock() {
+	if !p.Env.Own || s.HasSwapSuffix() || !s.Sealed() || !p.Dir.Changes.TryRLock() {
 		return
 	}
-	defer inbucket.Changes(p.Dir).RUnlock()
+	defer p.Dir.Changes.RUnlock()
 	if !p.mu.TryLock() {
 		return
 	}

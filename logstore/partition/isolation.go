@@ -8,7 +8,6 @@ import (
 	"sort"
 
 	"klogfs/batch"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"
@@ -20,7 +19,7 @@ func (p *Log) ReadsCommitted() bool { return p.Shared.Isolation == txn.ReadCommi
 // StableOffset returns the last stable offset. For our own log, it reads nothing. For a broker's,
 // it reads the newest snapshot of the producers and the batches after it.
 func (p *Log) StableOffset() (int64, error) {
-	if inbucket.Of(p.Env) != nil && !p.Env.Own { // a log that couldn't be opened must not look empty
+	if p.Env.Bucket != nil && !p.Env.Own { // a log that couldn't be opened must not look empty
 		if err := p.CheckOpen(); err != nil {
 			return 0, err
 		}

@@ -145,7 +145,7 @@ func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
 	p.Env.Rebuilt, p.Env.Retired = p.saveIndexes, o.Retired
 	p.Env.HasGaps = p.hasGaps
 	if inbucket.Is(p.Env.Disk, d.Path) {
-		inbucket.Attach(p.Env)
+		p.Env.Bucket = &inbucket.Log{}
 	}
 	p.Txns.Log, p.producers = p, txn.NewProducers(nil, 0)
 	p.Txns.Track(p.producers)
@@ -267,7 +267,7 @@ func (p *Log) finish() error {
 	if err := p.CheckUsable(); err != nil {
 		return err // the next start must check the log
 	}
-	if inbucket.Of(p.Env) != nil {
+	if p.Env.Bucket != nil {
 		return errors.Join(p.summarize(), p.syncLocked())
 	}
 	if p.untouched {

@@ -88,7 +88,7 @@ func (p *Log) TopicID() string {
 
 // readFile reads a file in the partition's directory. In a bucket, inbucket.Failed tells whether an error may pass.
 func (p *Log) readFile(name string) ([]byte, error) {
-	if inbucket.Of(p.Env) != nil {
+	if p.Env.Bucket != nil {
 		return inbucket.ReadFile(p.Env.Disk, p.Path(name))
 	}
 	return layout.ReadFile(p.Env.Disk, p.Path(name))

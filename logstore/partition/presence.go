@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/segment"
@@ -27,7 +26,7 @@ type presence struct {
 
 // CheckFiles returns ErrOffline if another program has deleted or truncated a segment of our own log.
 func (p *Log) CheckFiles() error {
-	if !p.Env.Own || inbucket.Of(p.Env) != nil {
+	if !p.Env.Own || p.Env.Bucket != nil {
 		return nil
 	}
 	return p.offlineIfLost(findSegments(p.Segments()))
@@ -35,7 +34,7 @@ func (p *Log) CheckFiles() error {
 
 // checkWrittenFiles returns ErrOffline unless the files that the log writes and syncs are those that its next start would find.
 func (p *Log) checkWrittenFiles() error {
-	if inbucket.Of(p.Env) != nil {
+	if p.Env.Bucket != nil {
 		return nil
 	}
 	if err := p.offlineIfLost(p.findWrittenFiles()); err != nil {

@@ -119,7 +119,7 @@ func (p *Log) relist() error {
 // refreshLocked is like Refresh, but the caller must hold source.mu. It retries to open a log that
 // could not be opened.
 func (p *Log) refreshLocked() error {
-	if inbucket.Of(p.Env) != nil {
+	if p.Env.Bucket != nil {
 		if err := p.refreshSummary(); err != nil {
 			return err
 		}
@@ -145,7 +145,7 @@ func (p *Log) refreshLocked() error {
 
 // mustReopen reports whether the segments that are known may no longer be the start of the log.
 func (p *Log) mustReopen() bool {
-	if inbucket.Of(p.Env) == nil {
+	if p.Env.Bucket == nil {
 		return p.offlineCause.Load() != nil
 	}
 	if p.changedGeneration() {
@@ -258,7 +258,7 @@ func (p *Log) refreshList() error {
 
 // readRest reads the last batches of a segment that was rolled, unless summaries tell what they would.
 func (p *Log) readRest(s *segment.Segment, size int64) error {
-	if inbucket.SummaryOf(s) != nil {
+	if s.Summary() != nil {
 		return nil
 	}
 	_, err := s.Extend(size, p.tailRules(s, p.Durable()))
@@ -297,8 +297,8 @@ func (p *Log) openLast(segs []*segment.Segment) error {
 	if p.source.summary != nil {
 		return p.followSummary(segs[n-1])
 	}
-	if inbucket.Of(p.Env) != nil {
-		inbucket.Of(p.Env).Verified.Store(false)
+	if p.Env.Bucket != nil {
+		p.Env.Bucket.Verified.Store(false)
 	}
 	_, err := p.openTail(segs[n-1], true, p.Durable())
 	return err

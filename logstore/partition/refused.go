@@ -2,7 +2,6 @@ package partition
 
 import (
 	"sync/atomic"
-
 )
 
 // LastRefused is the last refused line of a partition or topic, for its status. The zero value has none. It is safe for concurrent use.

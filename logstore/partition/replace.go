@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -21,8 +20,8 @@ var ErrReplaced = errors.New("the segments were replaced or deleted meanwhile")
 // returns ErrReplaced if the old segments are no longer neighbors in the log, or if outdated
 // returns true.
 func (p *Log) Replace(old []*segment.Segment, with *Replacement, outdated func() bool) error {
-	inbucket.Changes(p.Dir).RLock()
-	defer inbucket.Changes(p.Dir).RUnlock()
+	p.Dir.Changes.RLock()
+	defer p.Dir.Changes.RUnlock()
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
 	if _, ok := findNeighbors(p.Segments(), old); !ok || outdated() {

@@ -211,7 +211,7 @@ func (s *cleanedSegment) finish() error {
 	if err := s.write(layout.SuffixTime, s.builder.Times()); err != nil {
 		return err
 	}
-	if inbucket.Of(s.p.Env) != nil {
+	if s.p.Env.Bucket != nil {
 		if err := s.inlineLastTime(); err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"klogfs/internal/base/system"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -13,7 +12,7 @@ import (
 // advanceTimes gives each new file a later second than the file whose name it gets. Both may have the same size, and then rsync
 // would never copy the new one. The caller must hold the log's replaceMu.
 func (l *Replacement) advanceTimes() error {
-	if inbucket.Of(l.Log.Env) != nil {
+	if l.Log.Env.Bucket != nil {
 		return nil // passes are rare there
 	}
 	first := l.segs[0]

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/segment"
 )
 
@@ -42,7 +41,7 @@ func (p *Log) rollTo(base int64) error {
 	// The sync of a sealed segment includes this snapshot, so it must exist before.
 	p.trySnapshot(next.Base)
 	if err := old.FinishIndexes(); err != nil {
-		if r := inbucket.Of(p.Env); r != nil {
+		if r := p.Env.Bucket; r != nil {
 			r.Verified.Store(false)
 		}
 		p.Env.Log.Warn("can't complete the index of a rolled segment, will rebuild it on next use",

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 
 	"klogfs/internal/base/location"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -22,7 +21,7 @@ type Progress struct {
 // Open opens the log. If that fails, the partition is offline: Offline returns the reason. If
 // the store is closed meanwhile, the log never becomes ready.
 func (p *Log) Open() {
-	if inbucket.Of(p.Env) != nil && !p.Env.Own && p.Env.Mirror {
+	if p.Env.Bucket != nil && !p.Env.Own && p.Env.Mirror {
 		p.unopened.Store(true)
 		close(p.ready)
 		return
@@ -72,7 +71,7 @@ func (p *Log) CheckOpen() error {
 		return fmt.Errorf("%s: %w", p.Name(), ErrRecovering)
 	}
 	p.openIfDeferred()
-	mustOpen := p.Env.Own || inbucket.Of(p.Env) != nil // a failed request must not look like an empty log
+	mustOpen := p.Env.Own || p.Env.Bucket != nil // a failed request must not look like an empty log
 	if cause := p.offlineCause.Load(); mustOpen && cause != nil && len(p.Segments()) == 0 {
 		return fmt.Errorf("%s: %w: %w", p.Name(), ErrOffline, *cause)
 	}
@@ -149,7 +148,7 @@ func (p *Log) create(topicID string) error {
 	if err != nil {
 		return err
 	}
-	if r := inbucket.Of(p.Env); r != nil {
+	if r := p.Env.Bucket; r != nil {
 		r.Verified.Store(true)
 	}
 	p.end.Store(base)

@@ -32,13 +32,9 @@ type summarizing struct {
 // fewProducers is the number of producers that need no bookmark.
 const fewProducers = 8
 
-func init() {
-	inbucket.SummarizeLog = func(log any) error { return log.(*Log).writeSummary() }
-}
-
-// writeSummary completes the indexes of our own log and, if it is in a bucket, writes its summary. It reads nothing, and
+// WriteSummary completes the indexes of our own log and, if it is in a bucket, writes its summary. It reads nothing, and
 // writes nothing if the log is unchanged.
-func (p *Log) writeSummary() error {
+func (p *Log) WriteSummary() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.CheckUsable(); err != nil {
@@ -50,11 +46,11 @@ func (p *Log) writeSummary() error {
 	return nil
 }
 
-// summarize is like writeSummary, but the caller must hold mu.
+// summarize is like WriteSummary, but the caller must hold mu.
 func (p *Log) summarize() error {
-	r := inbucket.Of(p.Env)
+	r := p.Env.Bucket
 	if r == nil {
-		_, err := inbucket.SummarizeSegment(p.active())
+		_, err := p.active().Summarize()
 		return err
 	}
 	next := &inbucket.Summary{Verified: r.Verified.Load(), CleanedAt: r.CleanedAt.Load()}
@@ -66,7 +62,7 @@ func (p *Log) summarize() error {
 	}
 	err := p.cutTornTail()
 	if err == nil {
-		next.Active, err = inbucket.SummarizeSegment(p.active())
+		next.Active, err = p.active().Summarize()
 	}
 	if err == nil {
 		err = p.describeEnd(next)
@@ -139,7 +135,7 @@ func (p *Log) describeProducers(next *inbucket.Summary) error {
 
 // noteFetched records batches that were appended, for the next summary. The caller must hold mu.
 func (p *Log) noteFetched(headers []batch.Header) {
-	if inbucket.Of(p.Env) == nil {
+	if p.Env.Bucket == nil {
 		return
 	}
 	p.lastBatch.Store(new(headers[len(headers)-1]))
@@ -158,7 +154,7 @@ func (p *Log) forgetSummary() {
 	p.summary = nil
 	p.newerProducers = nil
 	p.lastBatch.Store(nil)
-	if r := inbucket.Of(p.Env); r != nil {
+	if r := p.Env.Bucket; r != nil {
 		r.FirstDirty.Store(nil)
 	}
 }

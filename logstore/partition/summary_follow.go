@@ -93,7 +93,7 @@ func (p *Log) refreshSummary() error {
 // followedSummary returns the summary that the end of the log is from, if another process writes it. Else it returns nil.
 func (p *Log) followedSummary() *inbucket.Summary {
 	if segs := p.Segments(); len(segs) > 0 {
-		return inbucket.SummaryOf(segs[len(segs)-1])
+		return segs[len(segs)-1].Summary()
 	}
 	return nil
 }
@@ -118,9 +118,9 @@ func (p *Log) followSummary(s *segment.Segment) error {
 		p.source.summary = nil
 		return layout.ErrDeleted
 	}
-	if inbucket.SummaryOf(s) != summary {
-		inbucket.Of(p.Env).Verified.Store(summary.Verified)
-		inbucket.ResumeSegment(s, summary)
+	if s.Summary() != summary {
+		p.Env.Bucket.Verified.Store(summary.Verified)
+		s.Resume(summary)
 	}
 	return nil
 }

@@ -84,7 +84,7 @@ func (p *Log) summarizedProducers(summary *inbucket.Summary) (entries []index.Pr
 
 // resume takes the place of recover and loadProducers if our own log has a matching summary. It reads no segment.
 func (p *Log) resume(files []disk.Info) (resumed bool, err error) {
-	if inbucket.Of(p.Env) == nil {
+	if p.Env.Bucket == nil {
 		return false, p.removeSummary(files)
 	}
 	file, err := p.readSummaryFile()
@@ -96,7 +96,7 @@ func (p *Log) resume(files []disk.Info) (resumed bool, err error) {
 	if !ok {
 		return false, err
 	}
-	inbucket.ResumeSegment(p.active(), summary)
+	p.active().Resume(summary)
 	p.recoveryPoint.Store(min(p.Durable(), summary.Active.Next))
 	p.producers = txn.NewProducers(entries, summary.Active.Next)
 	p.Txns.Track(p.producers)
@@ -115,7 +115,7 @@ func (p *Log) adoptSummary(summary *inbucket.Summary) {
 			p.newerProducers[e.ProducerID] = true
 		}
 	}
-	r := inbucket.Of(p.Env)
+	r := p.Env.Bucket
 	r.Verified.Store(summary.Verified)
 	r.CleanedAt.Store(summary.CleanedAt)
 	r.FirstDirty.Store(&summary.FirstDirty)
@@ -143,7 +143,7 @@ func (p *Log) removeSummary(files []disk.Info) error {
 // findLastBatch reads the header of the last batch of our own log in a bucket, so that summarize needn't.
 func (p *Log) findLastBatch() error {
 	end := p.EndOffset()
-	if inbucket.Of(p.Env) == nil || end <= p.Segments()[0].Base {
+	if p.Env.Bucket == nil || end <= p.Segments()[0].Base {
 		return nil
 	}
 	last, err := p.headerAt(end - 1)
@@ -157,7 +157,7 @@ func (p *Log) findLastBatch() error {
 // verifyTimeIndexes compares the time indexes of our own log in a bucket with its sealed segments, unless that was
 // done. It is for logs that were written on another disk.
 func (p *Log) verifyTimeIndexes() {
-	r := inbucket.Of(p.Env)
+	r := p.Env.Bucket
 	if r == nil || r.Verified.Load() {
 		return
 	}

@@ -2,7 +2,6 @@ package partition
 
 import (
 	"klogfs/batch"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -23,7 +22,7 @@ func (p *Log) tornTail() *Tail {
 		return nil
 	}
 	s := segs[len(segs)-1]
-	if inbucket.SummaryOf(s) != nil {
+	if s.Summary() != nil {
 		return nil // a bucket has only whole batches
 	}
 	at := s.Size()

@@ -157,7 +157,7 @@ func TestLineWithGapIsRefused(t *testing.T) {
 			p, _ := newProducer(t, nil)
 			w := NewLineWriter(p, format.Values)
 			host := &testHost{limit: 10}
-w.SetHost(Host{Hold: host.Hold})
+			w.SetHost(Host{Hold: host.Hold})
 			write(t, w, "first\n"+begun)
 			for _, piece := range append([]string{"a part that is too long"}, rest...) {
 				if _, err := w.Write([]byte(piece)); errors.Is(err, errHost) == (piece == "more") {

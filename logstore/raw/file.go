@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"klogfs/logstore/disk"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/manifest"
 	"klogfs/logstore/partition"
@@ -134,7 +133,7 @@ func stat(p *partition.Log, name string) (File, error) {
 
 // checkOpen returns an error if a log in a bucket can't be opened. Its segments would seem not to exist.
 func checkOpen(p *partition.Log) error {
-	if inbucket.Of(p.Env) == nil || p.CheckOpen() == nil {
+	if p.Env.Bucket == nil || p.CheckOpen() == nil {
 		return nil
 	}
 	return cmp.Or(p.Refresh(), p.CheckOpen())
@@ -187,7 +186,7 @@ func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (
 	case suffix == layout.SuffixLog:
 		f.Size = f.seg.Size()
 		return f, nil
-	case inbucket.SummaryOf(f.seg) != nil: // a bucket has no preallocated indexes
+	case f.seg.Summary() != nil: // a bucket has no preallocated indexes
 		return f, nil
 	}
 	content, err := f.content()
@@ -201,7 +200,7 @@ func (f *File) content() ([]byte, error) {
 	if manifest.Is(f.Name) {
 		return nil, nil
 	}
-	if f.seg == nil || f.Sealed || inbucket.SummaryOf(f.seg) != nil {
+	if f.seg == nil || f.Sealed || f.seg.Summary() != nil {
 		return layout.ReadFile(f.log.Env.Disk, f.path)
 	}
 	return f.seg.ReadIndex(filepath.Ext(f.Name))

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"klogfs/index"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -24,7 +23,7 @@ func (s *Segment) offsetIndex() (*indexes, error) {
 
 // bucketIndexes returns the indexes of a segment in a bucket, or nil if checkedIndexes must find them.
 func (s *Segment) bucketIndexes(withTimes bool) (*indexes, error) {
-	if inbucket.Of(s.Env) == nil {
+	if s.Env.Bucket == nil {
 		return nil, nil
 	}
 	s.mu.RLock()
@@ -38,7 +37,7 @@ func (s *Segment) bucketIndexes(withTimes bool) (*indexes, error) {
 	switch {
 	case end != nil && offsets+times > 0:
 		return s.completeIndexes(end, offsets, times, withTimes)
-	case end == nil && inbucket.Of(s.Env).Verified.Load():
+	case end == nil && s.Env.Bucket.Verified.Load():
 		return s.trustedIndexes(withTimes)
 	}
 	return nil, nil

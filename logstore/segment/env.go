@@ -65,17 +65,16 @@ func NewShared(d disk.FS, clock func() time.Time, l Limits) *Shared {
 // Now returns the time in milliseconds since 1970.
 func (s *Shared) Now() int64 { return s.clock().UnixMilli() }
 
-type bucketEnv = inbucket.InEnv //nolint:unused // package inbucket uses it
-
 // Env holds what the segments of one log share.
 type Env struct {
-	bucketEnv      //nolint:unused // package inbucket uses it
 	Shared         *Shared
 	Disk           disk.FS
 	Log            *slog.Logger
 	TopicPartition layout.TopicPartition
 	// Dir is the partition's directory.
 	Dir string
+	// Bucket is nil unless the log is in a bucket.
+	Bucket *inbucket.Log
 	// Own is true if we may write to the log. Otherwise, it belongs to a broker.
 	Own bool
 	// Mirror is true if the log is a copy of a partition of a cluster.

@@ -37,7 +37,7 @@ func (s *Segment) OpenTail(end int64, trust bool, rules *TailRules) (batch.StopR
 	if !s.Env.Own {
 		defer func() { s.indexesOnDisk = nil }() // ReplaceIndexes is never called
 	}
-	if s.Env.Own && inbucket.Of(s.Env) != nil {
+	if s.Env.Own && s.Env.Bucket != nil {
 		defer s.firstTimestamp() // summarize must not read
 	}
 	for entries := end; trust; {

@@ -47,7 +47,7 @@ func (w *Walker) loadHints() {
 		return
 	}
 	s := w.Segment
-	if inbucket.Of(s.Env) != nil && !w.pastPublished() {
+	if s.Env.Bucket != nil && !w.pastPublished() {
 		w.hints.ix = s.bucketHints()
 	}
 	if w.hints.ix == nil && !w.pastPublished() { // otherwise only the files can have entries for these batches

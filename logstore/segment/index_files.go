@@ -7,7 +7,6 @@ import (
 
 	"klogfs/index"
 	"klogfs/logstore/files"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -147,7 +146,7 @@ func (s *Segment) FinishIndexes() error {
 		}
 	}
 	s.offsetFile, s.timeFile = nil, nil
-	if err == nil && inbucket.Of(s.Env) != nil {
+	if err == nil && s.Env.Bucket != nil {
 		err = s.inlineLastTime()
 	}
 	return err

@@ -147,7 +147,7 @@ func (s *Segment) ReadIndex(suffix string) ([]byte, error) {
 	if suffix == layout.SuffixTime {
 		parse = func(b []byte) int { return len(index.ParseTimes(b)) }
 	}
-	if inbucket.Of(s.Env) != nil {
+	if s.Env.Bucket != nil {
 		return s.readBucketIndex(suffix, parse)
 	}
 	return readEntries(s.Env.Disk, s.Path(suffix), parse)
@@ -279,7 +279,7 @@ func (s *Segment) buildIndexes(end int64) (*index.Builder, error) {
 // SeekOffset returns the position of a batch at or shortly before the one with the given offset. A
 // walk from there finds the offset.
 func (s *Segment) SeekOffset(offset int64) (int64, error) {
-	if inbucket.Of(s.Env) != nil && offset <= s.Base {
+	if s.Env.Bucket != nil && offset <= s.Base {
 		return 0, nil
 	}
 	for range 2 {
@@ -298,7 +298,7 @@ func (s *Segment) SeekOffset(offset int64) (int64, error) {
 		if matches, err := s.checkEntry(e); matches || err != nil {
 			return int64(e.Position), err
 		}
-		if inbucket.Of(s.Env) != nil && inbucket.SkipsDamage(s.Env.Disk) { // the batch is lost, and the index is right
+		if s.Env.Bucket != nil && inbucket.SkipsDamage(s.Env.Disk) { // the batch is lost, and the index is right
 			return s.SeekOffset(min(offset, s.Base+int64(e.RelativeOffset)) - 1)
 		}
 		if !s.Sealed() {
@@ -349,7 +349,7 @@ func (s *Segment) SeekPosition(pos int64) (int64, error) {
 // PositionAfter returns about where the batch with an offset ends. It only looks at the offset index.
 func (s *Segment) PositionAfter(offset int64) int64 {
 	size := s.Size()
-	if inbucket.Of(s.Env) != nil && offset >= s.Next()-1 {
+	if s.Env.Bucket != nil && offset >= s.Next()-1 {
 		return size
 	}
 	if ix, err := s.offsetIndex(); err == nil { // else reading fails, too

@@ -10,7 +10,6 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -72,7 +71,7 @@ func (s *Segment) KnowsTimestamp() bool { return !s.Sealed() || s.maxTimestamp.L
 // sealed, which is the largest one. It reads little. It returns false if the log doesn't confirm that at
 // once.
 func (s *Segment) closingTimestamp() (int64, bool) {
-	if r := inbucket.Of(s.Env); r != nil && r.Verified.Load() {
+	if r := s.Env.Bucket; r != nil && r.Verified.Load() {
 		return s.trustedTimestamp()
 	}
 	last, err := s.readEntry(layout.SuffixTime, index.TimeEntrySize, 1)

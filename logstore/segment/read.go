@@ -7,7 +7,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/location"
-	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -34,7 +33,7 @@ func (s *Segment) ReadAt(b []byte, off int64) (int, error) {
 	}
 	defer s.File.Release()
 	n, err := f.ReadAt(b, off)
-	if inbucket.Of(s.Env) != nil {
+	if s.Env.Bucket != nil {
 		n, err = s.readPastLoss(f, b, off, n, err)
 	}
 	if s.Gone() && s.File.IsRetired() {

@@ -19,8 +19,7 @@ import (
 // Segment is a log file with its indexes. It contains the record batches from its base offset up
 // to the base offset of the next segment. A sealed segment no longer changes.
 type Segment struct {
-	bucketSegment //nolint:unused // package inbucket uses it
-	Env           *Env
+	Env *Env
 	// id identifies the segment in caches. With a pointer instead, they would keep deleted
 	// segments in memory.
 	id   uint64
@@ -43,6 +42,8 @@ type Segment struct {
 	last lastBatch
 	// jump is the offset after which the last batch was expected, if it begins later and nothing confirms that.
 	jump atomic.Pointer[int64]
+	// summary is the result of Summary.
+	summary atomic.Pointer[inbucket.Summary]
 	// gone is true if the segment was deleted or replaced.
 	gone atomic.Bool
 	// maxTimestamp caches the result of MaxTimestamp, once the segment is sealed.
@@ -164,7 +165,7 @@ func (s *Segment) WasTruncated(now disk.Info) bool {
 // endsAsBefore reports whether the log still contains the last batch that was published.
 func (s *Segment) endsAsBefore() bool {
 	last := s.last.header
-	if last.Length == 0 || inbucket.SummaryOf(s) != nil { // whose generation shows truncations
+	if last.Length == 0 || s.Summary() != nil { // whose generation shows truncations
 		return true
 	}
 	if last.Magic < batch.Magic {

@@ -9,16 +9,12 @@ import (
 	"klogfs/logstore/layout"
 )
 
-type bucketSegment = inbucket.InSegment //nolint:unused // package inbucket uses it
+// Summary returns the summary that the end of the segment is from, if another process writes the log. Else it returns nil.
+func (s *Segment) Summary() *inbucket.Summary { return s.summary.Load() }
 
-func init() {
-	inbucket.SummarizeSegment = func(s any) (inbucket.Segment, error) { return s.(*Segment).summarize() }
-	inbucket.ResumeSegment = func(s any, summary *inbucket.Summary) { s.(*Segment).resume(summary) }
-}
-
-// summarize writes the index entries that the files of our own active segment lack, and describes the segment for
-// resume. It reads nothing. Only the goroutine that appends may call it.
-func (s *Segment) summarize() (inbucket.Segment, error) {
+// Summarize writes the index entries that the files of our own active segment lack, and describes the segment for
+// Resume. It reads nothing. Only the goroutine that appends may call it.
+func (s *Segment) Summarize() (inbucket.Segment, error) {
 	if err := errors.Join(s.writeIndexes(), s.WriteAborted(), s.Trim(), s.trimIndexes()); err != nil {
 		return inbucket.Segment{}, err
 	}
@@ -61,9 +57,9 @@ func (s *Segment) inlineLastTime() error {
 	return inbucket.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), s.builder.Times())
 }
 
-// resume is like OpenTail for a segment in a bucket, but reads nothing. The summary must match the files. In a log
+// Resume is like OpenTail for a segment in a bucket, but reads nothing. The summary must match the files. In a log
 // that another process writes, it also takes the place of Extend.
-func (s *Segment) resume(summary *inbucket.Summary) {
+func (s *Segment) Resume(summary *inbucket.Summary) {
 	a := &summary.Active
 	b := builderOf(a, s.Env.IndexInterval())
 	s.mu.Lock()
@@ -80,7 +76,7 @@ func (s *Segment) resume(summary *inbucket.Summary) {
 		s.rollJitter = s.Env.Config.Load().Jitter()
 		s.firstTime = a.FirstTimestamp
 	} else {
-		inbucket.SetSummary(s, summary)
+		s.summary.Store(summary)
 	}
 	if a.Size > 0 {
 		s.last.header = summary.Last
@@ -112,13 +108,13 @@ func (s *Segment) omitted() (offsets, times int) {
 	return offsets + s.unreadOffsets, times + s.unreadTimes
 }
 
-// offsetEntries is like Builder.OffsetEntries, but also counts the entries that resume hasn't read.
+// offsetEntries is like Builder.OffsetEntries, but also counts the entries that Resume hasn't read.
 func (s *Segment) offsetEntries() int {
 	return s.unreadOffsets/index.OffsetEntrySize + s.builder.OffsetEntries()
 }
 
 // indexesFull reports whether one of the index files has reached maxBytes (segment.index.bytes). The time index needs
-// space for the final entry. The entries that resume hasn't read count, too.
+// space for the final entry. The entries that Resume hasn't read count, too.
 func (s *Segment) indexesFull(maxBytes int) bool {
 	_, omitted := s.omitted()
 	timeEntries := omitted/index.TimeEntrySize + s.builder.Times().Len()

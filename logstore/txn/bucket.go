@@ -22,12 +22,12 @@ func summaryOf(segs []*segment.Segment) *inbucket.Summary {
 	if len(segs) == 0 {
 		return nil
 	}
-	return inbucket.SummaryOf(segs[len(segs)-1])
+	return segs[len(segs)-1].Summary()
 }
 
 // hasIndexes reports whether the aborted transactions of a log come from its transaction indexes.
 func hasIndexes(segs []*segment.Segment) bool {
-	return summaryOf(segs) != nil || len(segs) > 0 && segs[0].Env.Own && inbucket.Of(segs[0].Env) != nil
+	return summaryOf(segs) != nil || len(segs) > 0 && segs[0].Env.Own && segs[0].Env.Bucket != nil
 }
 
 // followSummary is like follow, but reads nothing. The caller must hold reading.
@@ -140,7 +140,7 @@ func abortedIn(segs []*segment.Segment, from, to int64) (map[int64][]endedTxn, e
 // readIndex returns the transaction index of a segment. It returns layout.ErrDeleted if the file may be that of
 // another segment by now.
 func readIndex(s *segment.Segment) ([]byte, error) {
-	summary := inbucket.SummaryOf(s)
+	summary := s.Summary()
 	file, err := inbucket.ReadRange(s.Env.Disk, s.Path(layout.SuffixTxn), 0, math.MaxInt64)
 	if err = layout.IgnoreMissing(err); err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.Path(layout.SuffixTxn), err)
