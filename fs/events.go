@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"klogfs/fs/internal/kernel"
-	"klogfs/internal/base/touch"
+	"klogfs/fs/internal/touch"
 	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
 )

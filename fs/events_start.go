@@ -3,13 +3,14 @@ package fs
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/touch"
 	"klogfs/internal/base/system"
-	"klogfs/internal/base/touch"
 )
 
 // The child that makes events needs a mount that it can change. So root's read-only mount gets a writable superblock, and the
@@ -19,10 +20,19 @@ import (
 // the kernel's limit of pages keeps each read within optimalIO anyway.
 var readOnlyMark = fmt.Sprint("max_read=", 2*optimalIO)
 
+// IsChild reports whether a command line is that of a mount's child. The program must then call RunChild.
+func IsChild(args []string) bool { return len(args) == 2 && args[1] == touch.Argument }
+
+// RunChild runs the child of a mount, which makes its inotify events.
+func RunChild(stdin io.Reader, stdout io.Writer) error {
+	_ = system.NameProcess("klogfs-inotify") // only for ps
+	return touch.Serve(stdin, stdout)
+}
+
 // checkEvents returns the reason if the mount won't be able to make events.
 func (m *Mount) checkEvents() error {
 	switch {
-	case !touch.IsAllowed() || m.can.KnownEnd == nil:
+	case !m.opts.StartsChild || m.can.KnownEnd == nil:
 		return errors.New("only the command klogfs mount makes events")
 	case !m.store.Writable() && !mountsItself():
 		return errors.New("a read-only mount needs root for events")
@@ -67,7 +77,7 @@ func (m *Mount) startEvents(noEvents error) {
 	} else {
 		mount.NeedsCopy = false // the child changes nothing then
 	}
-	if touch.IsAllowed() {
+	if m.opts.StartsChild {
 		m.events.child = touch.NewChild(mount)
 		m.kernel.SetChild(m.events.child)
 	}

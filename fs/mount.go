@@ -33,6 +33,8 @@ var ErrNoFUSE = errors.New("FUSE is not available")
 
 // Options configure a mount. The zero value is a good default.
 type Options struct {
+	// StartsChild lets the mount start this program again, to make inotify events. See IsChild.
+	StartsChild bool
 	// AllowOther lets other users access the mount. The kernel checks modes and owners.
 	AllowOther bool
 	// AllowDelete lets writers delete topics, partitions, records, keys and committed offsets, also by a setting.

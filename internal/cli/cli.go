@@ -16,9 +16,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/fs"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
-	"klogfs/internal/base/touch"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/dump"
@@ -66,8 +66,8 @@ Results go to standard output, and messages to standard error. Each command has 
 // Run runs a command line and returns the exit code.
 func Run(args []string, stdout, stderr io.Writer) int {
 	stderr = protect(stderr)
-	if len(args) == 2 && args[1] == touch.Argument {
-		return exitCode(serveTouches(stdout), "klogfs", stderr)
+	if fs.IsChild(args) {
+		return exitCode(fs.RunChild(os.Stdin, stdout), "klogfs", stderr)
 	}
 	if len(args) == 2 && args[1] == daemon.WatcherArgument {
 		daemon.Watch(os.Stdin)

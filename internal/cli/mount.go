@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -19,7 +18,6 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/timelimit"
-	"klogfs/internal/base/touch"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/schema/registry"
@@ -139,7 +137,7 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *
 		note(c, "only %s can use this mount: add --allow-other to let other users in", userName(uint32(os.Getuid())))
 	}
 	store := opened.Source.(source.Store)
-	touch.Allow()
+	opts.StartsChild = true
 	m, err := fs.New(store, c.Args().Get(1), opts)
 	if err != nil {
 		return errors.Join(err, opened.close())
@@ -153,12 +151,6 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *
 	err = signals.Serve(m, opened.close)
 	daemon.LogEnd(log, out, m.Point(), err)
 	return err
-}
-
-// serveTouches runs the child of a mount, which makes its inotify events.
-func serveTouches(stdout io.Writer) error {
-	_ = system.NameProcess("klogfs-inotify") // only for ps
-	return touch.Serve(os.Stdin, stdout)
 }
 
 // checkOutside returns an error if the path of a flag is inside the mount point. klogfs would send requests to itself.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/base/envfile"
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/cli/envfile"
 )
 
 // serviceConfCommand is the command that the systemd units run first, with their file and their own keys.

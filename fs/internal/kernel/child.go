@@ -7,7 +7,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/base/touch"
+	"klogfs/fs/internal/touch"
 )
 
 // The child's requests are answered here, with the attributes that programs get. So they wait for no cluster, and measure nothing.

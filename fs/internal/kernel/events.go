@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"klogfs/internal/base/touch"
+	"klogfs/fs/internal/touch"
 )
 
 // The kernel makes an inotify event if a process sets the modification time of a file. A child process does that once by the

@@ -11,7 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/caller"
-	"klogfs/internal/base/touch"
+	"klogfs/fs/internal/touch"
 )
 
 // FS passes the kernel's requests on to a tree of nodes.

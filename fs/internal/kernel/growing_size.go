@@ -7,8 +7,8 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/touch"
 	"klogfs/internal/base/timelimit"
-	"klogfs/internal/base/touch"
 )
 
 // The kernel has three races when a file grows. So only the child changes an exact size in the kernel, one change at a time,

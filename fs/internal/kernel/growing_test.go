@@ -6,7 +6,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/base/touch"
+	"klogfs/fs/internal/touch"
 )
 
 // growingLookups is like lookups, for a file that grows.

@@ -35,7 +35,7 @@ func newLines(common *handle) *lines {
 	router := h.route()
 	if _, hasLines := h.w.(*produce.LineWriter); hasLines && h.all.opts.WriteBehind && !h.sync {
 		h.startBehind(router)
-host.Queue = h.behind.Queue
+		host.Queue = h.behind.Queue
 	}
 	setHost(h.w, host)
 	return h

@@ -17,14 +17,6 @@ import (
 // Argument is the only argument of the child.
 const Argument = "__inotify"
 
-var isAllowed atomic.Bool
-
-// Allow lets this program be started again as the child. With Argument, it must call Serve.
-func Allow() { isAllowed.Store(true) }
-
-// IsAllowed reports whether Allow was called.
-func IsAllowed() bool { return isAllowed.Load() }
-
 var errEnded = errors.New("the child process has ended")
 
 // A Child makes calls in a mount. Its process starts at the first call, and again after it has died. It is safe for concurrent use.
