@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/timelimit"
 	"klogfs/logstore/clean"
-	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
@@ -37,7 +37,7 @@ import (
 type Store struct {
 	opts       Options
 	log        *slog.Logger
-	conditions condition.Tracker
+	conditions lasting.Tracker
 
 	dirs    []*logdir.Dir // either all are our own, or none
 	catalog *catalog

@@ -39,7 +39,7 @@ func (s *shard) bytes() (n int64) {
 type shardCache struct {
 	loading singleflight.Group
 	mu      sync.Mutex
-	loaded  *lru.Cache[string, *shard]
+	loaded  lru.Cache[string, *shard]
 }
 
 func newShardCache() *shardCache {

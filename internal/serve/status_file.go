@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/condition"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -47,7 +47,7 @@ func (s *Server) WriteStatus(dir string) error {
 
 // KeepStatus calls WriteStatus every two seconds, and a last time when the context ends.
 func (s *Server) KeepStatus(ctx context.Context, dir string) {
-	var failures condition.Tracker
+	var failures lasting.Tracker
 	for ended := false; !ended; {
 		ended = timelimit.Sleep(ctx, 2*time.Second) != nil
 		failures.Report(s.Log, slog.LevelWarn, StatusFile+" can't be written", s.WriteStatus(dir))

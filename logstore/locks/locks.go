@@ -104,8 +104,6 @@ type (
 	BackgroundMu [99]struct{}
 	// HandleCacheMu guards the cache of open files.
 	HandleCacheMu [99]struct{}
-	// SizedCacheMu guards a cache with a limit in bytes.
-	SizedCacheMu [99]struct{}
 	// TransactionStateMu guards what is known about the transactions of a log.
 	TransactionStateMu [99]struct{}
 	// CleanedMu guards the offsets up to which the logs of a log directory are cleaned.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"klogfs/batch"
-	"klogfs/logstore/condition"
+	"klogfs/internal/base/lasting"
 	"klogfs/logstore/config"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
@@ -59,7 +59,7 @@ type Log struct {
 	nextChange     atomic.Pointer[chan struct{}]
 	timesShortened atomic.Int64 // how often the log has lost records at its end
 	damagedBatches damagedBatches
-	conditions     condition.Tracker
+	conditions     lasting.Tracker
 }
 
 // head is the state of removing and replacing segments.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/logstore/cache"
+	"klogfs/internal/base/lru"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/files"
@@ -33,10 +33,10 @@ type Shared struct {
 	Budget  *batch.Budget
 	Handles *files.Cache
 
-	indexes *cache.Cache[*Segment, *indexes]
-	decoded *cache.Cache[batchPlace, batch.Records]
-	windows *cache.Cache[windowPlace, *timeWindow]
-	costly  *cache.Cache[batchPlace, decodedSize]
+	indexes lru.Cache[*Segment, *indexes]
+	decoded lru.Cache[batchPlace, batch.Records]
+	windows lru.Cache[windowPlace, *timeWindow]
+	costly  lru.Cache[batchPlace, decodedSize]
 	// ids is the id of the newest segment.
 	ids atomic.Uint64
 }
@@ -55,10 +55,10 @@ func NewShared(d disk.FS, clock func() time.Time, l Limits) *Shared {
 		Disk: d, clock: clock,
 		Budget:  batch.NewBudget(l.Budget),
 		Handles: files.NewCache(d, l.Files),
-		indexes: cache.New[*Segment, *indexes](l.Indexes),
-		decoded: cache.New[batchPlace, batch.Records](l.Decoded),
-		windows: cache.New[windowPlace, *timeWindow](windowMemory),
-		costly:  cache.New[batchPlace, decodedSize](costlyMemory),
+		indexes: lru.NewShared[*Segment, *indexes](l.Indexes),
+		decoded: lru.NewShared[batchPlace, batch.Records](l.Decoded),
+		windows: lru.NewShared[windowPlace, *timeWindow](windowMemory),
+		costly:  lru.NewShared[batchPlace, decodedSize](costlyMemory),
 	}
 }
 

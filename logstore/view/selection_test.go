@@ -248,11 +248,11 @@ func TestSelectionsAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := l.opts.selections.Len(); got != views {
+	if got := len(l.opts.selections.Keys()); got != views {
 		t.Fatalf("%d of %d views are cached", got, views)
 	}
-	if used := heap() - before; used > l.opts.selections.Size {
-		t.Errorf("%d bytes are counted, %d are used", l.opts.selections.Size, used)
+	if used := heap() - before; used > l.opts.selections.Size() {
+		t.Errorf("%d bytes are counted, %d are used", l.opts.selections.Size(), used)
 	}
 	runtime.KeepAlive(l)
 }

@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"sync/atomic"
 
-	"klogfs/logstore/cache"
+	"klogfs/internal/base/lru"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
@@ -41,7 +41,7 @@ type Options struct {
 	cores chan struct{}
 
 	// selections has the views of selections that were used last.
-	selections *cache.Cache[selectionKey, *View]
+	selections lru.Cache[selectionKey, *View]
 }
 
 // measureAtOnce is the default of Options.MeasureAtOnce. Measuring that much takes less than 100 ms.
@@ -52,7 +52,7 @@ func NewOptions() *Options {
 	return &Options{
 		MeasureAtOnce: measureAtOnce,
 		cores:         make(chan struct{}, runtime.GOMAXPROCS(0)),
-		selections:    cache.New[selectionKey, *View](selectionsMemory),
+		selections:    lru.NewShared[selectionKey, *View](selectionsMemory),
 	}
 }
 

@@ -13,10 +13,10 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/backup/status"
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/bucket/spool"
 	"klogfs/internal/kafka/quota"
-	"klogfs/logstore/condition"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -53,7 +53,7 @@ type committer struct {
 	// problems has those of the bucket itself. No state has them: they are over by then.
 	problems failures
 	// Only one goroutine at a time commits, and uses conditions.
-	conditions condition.Tracker
+	conditions lasting.Tracker
 }
 
 func newCommitter(m *Mirror, b *Bucket, last *status.Status) *committer {

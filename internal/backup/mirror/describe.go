@@ -13,8 +13,8 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
@@ -26,7 +26,7 @@ type describer struct {
 	last backup.Description
 	// written has the topics as the file has them.
 	written    map[string]backup.TopicDescription
-	conditions condition.Tracker
+	conditions lasting.Tracker
 	// denied has the settings that aren't asked for until a time, because a broker logs an error for each attempt.
 	denied      map[string]error
 	deniedUntil time.Time

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"klogfs/internal/backup/status"
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/condition"
 )
 
 // poller asks the coordinators for the offsets of the groups, while the mirror can't copy __consumer_offsets. It appends
@@ -21,7 +21,7 @@ type poller struct {
 	wake signal
 
 	// Only run uses these.
-	conditions  condition.Tracker
+	conditions  lasting.Tracker
 	denied      *permissions
 	deniedUntil time.Time
 	held        map[groupPartition]heldOffset

@@ -50,7 +50,7 @@ type streams struct {
 	began                   time.Time
 
 	mu      sync.Mutex
-	byInode *lru.Cache[uint64, []*stream]
+	byInode lru.Cache[uint64, []*stream]
 	// active counts the sequential streams in this period, and wasActive those in the one before.
 	period, active, wasActive int64
 	// readThrough is the progress of the last stream that has reached the end of its file, at the time ended.

@@ -62,10 +62,10 @@ type Reader struct {
 	warning                 sync.Once
 
 	mu        sync.Mutex
-	stored    *lru.Cache[format.Block, *storedBlock]
-	contents  *lru.Cache[format.Block, *content]
-	tables    *lru.Cache[format.Piece, []format.Piece]
-	versions  *lru.Cache[string, string] // of the objects whose current version is wrong
+	stored    lru.Cache[format.Block, *storedBlock]
+	contents  lru.Cache[format.Block, *content]
+	tables    lru.Cache[format.Piece, []format.Piece]
+	versions  lru.Cache[string, string] // of the objects whose current version is wrong
 	spill     *spill
 	downloads map[format.Block]*download
 	// outage is the last failure to reach the bucket.

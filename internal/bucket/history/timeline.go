@@ -21,7 +21,7 @@ type Timeline struct {
 	trusts bool
 	next   func() (listed, error, bool)
 	seen   []listed
-	cache  *lru.Cache[int, *format.State]
+	cache  lru.Cache[int, *format.State]
 	// current has the keys that aren't deleted. A copy may have overwritten them, as rclone does to set their times.
 	current map[string]bool
 	// unreadable has the errors of single states, which don't end a search. err does, and voids its results.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"klogfs/internal/base/lru"
 	"klogfs/internal/schema"
-	lru "klogfs/logstore/cache"
 )
 
 const (
@@ -30,7 +30,7 @@ type names struct {
 	// cluster returns the ID of the cluster whose associations are preferred, or "".
 	cluster func() string
 	// associated has the last associations of each topic.
-	associated *lru.Cache[string, associations]
+	associated lru.Cache[string, associations]
 
 	log *slog.Logger
 	// These are for the first request that is denied.
@@ -38,7 +38,7 @@ type names struct {
 }
 
 func newNames(s *settings, cluster func() string, log *slog.Logger) *names {
-	n := &names{cluster: cluster, associated: lru.New[string, associations](associationsMemory), log: log}
+	n := &names{cluster: cluster, associated: lru.NewShared[string, associations](associationsMemory), log: log}
 	if cluster == nil || s.clusterID != "" {
 		n.cluster = func() string { return "" }
 	}

@@ -9,9 +9,9 @@ import (
 	"hash/maphash"
 	"sync"
 
+	"klogfs/internal/base/lru"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/value"
-	"klogfs/logstore/cache"
 )
 
 // The converter writes these before the schema, and between the schema and the payload.
@@ -29,7 +29,7 @@ var errInvalid = errors.New("it isn't valid JSON, has a field twice, or has too 
 // A Decoder keeps the schemas that it has seen last, because they are most of each record. It is safe for concurrent use.
 type Decoder struct {
 	seed   maphash.Seed
-	byHash *cache.Cache[uint64, *compiled]
+	byHash lru.Cache[uint64, *compiled]
 }
 
 // compiled is the text of a schema with its type.
@@ -40,7 +40,7 @@ type compiled struct {
 
 // NewDecoder returns a decoder.
 func NewDecoder() *Decoder {
-	return &Decoder{maphash.MakeSeed(), cache.New[uint64, *compiled](cacheMemory)}
+	return &Decoder{maphash.MakeSeed(), lru.NewShared[uint64, *compiled](cacheMemory)}
 }
 
 // Decode writes the payload of an envelope. For other data, it writes nothing. The result and the text of an error

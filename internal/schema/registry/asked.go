@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"klogfs/internal/base/lru"
 	"klogfs/internal/schema"
 	"klogfs/logstore"
-	"klogfs/logstore/cache"
 )
 
 // askedMemory is how many bytes of the finders' replies are kept. A schema in use counts twice.
@@ -19,7 +19,7 @@ const askedMemory = 64 << 20
 type asked struct {
 	finders []Finder
 	asking  singleflight.Group
-	replies *cache.Cache[string, reply]
+	replies lru.Cache[string, reply]
 }
 
 // A reply has the schemas for the values and keys of a topic.
@@ -37,7 +37,7 @@ func (r reply) pick(keys bool) (*schema.Schema, error) {
 }
 
 func newAsked(finders []Finder) *asked {
-	return &asked{finders: finders, replies: cache.New[string, reply](askedMemory)}
+	return &asked{finders: finders, replies: lru.NewShared[string, reply](askedMemory)}
 }
 
 // replyNames returns the name of the last reply for an ID, and of the one that keys or values have used.

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"klogfs/internal/base/lru"
 	"klogfs/internal/schema"
-	"klogfs/logstore/cache"
 )
 
 // compiledMemory is how many bytes are kept of decoders, and of encoders. The largest one that is allowed must fit.
@@ -19,7 +19,7 @@ type sized interface{ Memory() int64 }
 type compiler[T sized] struct {
 	compile   func(*schema.Schema) (T, error)
 	compiling singleflight.Group
-	bySum     *cache.Cache[string, *compiled[T]]
+	bySum     lru.Cache[string, *compiled[T]]
 }
 
 // compiled has the result for a schema, or the reason why it has none.
@@ -32,7 +32,7 @@ type compiled[T any] struct {
 type shortcut[T any] = atomic.Pointer[weak.Pointer[compiled[T]]]
 
 func newCompiler[T sized](compile func(*schema.Schema) (T, error)) compiler[T] {
-	return compiler[T]{compile: compile, bySum: cache.New[string, *compiled[T]](compiledMemory)}
+	return compiler[T]{compile: compile, bySum: lru.NewShared[string, *compiled[T]](compiledMemory)}
 }
 
 // of returns the compiled schema of an answer. last is the answer's shortcut to it.

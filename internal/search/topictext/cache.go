@@ -36,7 +36,7 @@ func (b *buffer) release() {
 // cache has the pieces that were used last. Programs such as tac jump back thousands of times, but never far.
 type cache struct {
 	mu      sync.Mutex
-	buffers *lru.Cache[pieceKey, *buffer]
+	buffers lru.Cache[pieceKey, *buffer]
 }
 
 type pieceKey struct {
@@ -74,14 +74,14 @@ func (c *cache) remove(t *Text, pos int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b, ok := c.buffers.Get(pieceKey{t, pos})
-	c.buffers.Entries.Remove(pieceKey{t, pos})
+	c.buffers.Remove(pieceKey{t, pos})
 	b.release()
 	return ok
 }
 
 func (c *cache) removeAll(t *Text) {
 	c.mu.Lock()
-	keys := c.buffers.Entries.Keys()
+	keys := c.buffers.Keys()
 	c.mu.Unlock()
 	for _, key := range keys {
 		if key.text == t {

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
-	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -46,7 +46,7 @@ type transaction struct {
 	// previous may still call Init, although the epoch has moved on: no other producer has taken its place.
 	previous  Producer
 	forgotten bool
-	problem   condition.Tracker
+	problem   lasting.Tracker
 }
 
 // add adds a transactional ID without a producer. The caller must hold the coordinator's mu.

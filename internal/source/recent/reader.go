@@ -10,9 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
-
 	"klogfs/batch"
+	"klogfs/internal/base/lru"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -35,9 +34,9 @@ type Reader struct {
 	early  atomic.Pointer[earlyLogs]
 
 	mu     sync.Mutex
-	topics *simplelru.LRU[topicEnd, *topic]
+	topics lru.Cache[topicEnd, *topic]
 	// retained has the time until which a partition counts as having a record within its retention.
-	retained *simplelru.LRU[logstore.TopicPartition, time.Time]
+	retained lru.Cache[logstore.TopicPartition, time.Time]
 }
 
 // topicEnd stands for the newest or the oldest records of a topic.
@@ -62,9 +61,11 @@ type topic struct {
 
 // NewReader returns a Reader of a source.
 func NewReader(s source.Source) *Reader {
-	topics, _ := simplelru.NewLRU[topicEnd, *topic](mostTopics, nil) // it refuses only a size of 0
-	retained, _ := simplelru.NewLRU[logstore.TopicPartition, time.Time](mostRetained, nil)
-	return &Reader{source: s, topics: topics, retained: retained}
+	return &Reader{
+		source:   s,
+		topics:   lru.New[topicEnd, *topic](mostTopics, nil),
+		retained: lru.New[logstore.TopicPartition, time.Time](mostRetained, nil),
+	}
 }
 
 // A Query says what a caller needs of the newest records.
@@ -136,7 +137,7 @@ func (r *Reader) topic(end topicEnd) *topic {
 	t, ok := r.topics.Get(end)
 	if !ok {
 		t = &topic{busy: make(chan struct{}, 1)}
-		r.topics.Add(end, t)
+		r.topics.Add(end, t, 1)
 	}
 	return t
 }

@@ -74,5 +74,5 @@ func (r *Reader) isRetained(tp logstore.TopicPartition) bool {
 func (r *Reader) setRetained(tp logstore.TopicPartition, age time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.retained.Add(tp, time.Now().Add(age))
+	r.retained.Add(tp, time.Now().Add(age), 1)
 }

@@ -14,14 +14,14 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"klogfs/batch"
+	"klogfs/internal/base/lasting"
+	"klogfs/internal/base/lru"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
-	"klogfs/logstore/cache"
-	"klogfs/logstore/condition"
 )
 
 // Store is a cluster. It is a source.Source and a source.Store.
@@ -38,15 +38,15 @@ type Store struct {
 	close context.CancelFunc
 
 	catalog    catalog
-	conditions condition.Tracker
+	conditions lasting.Tracker
 
 	// cachingHead is locked while a head is written to the cache, so that a slow disk holds up the next one.
 	cachingHead sync.Mutex
 	cache       *ring
 	budget      *batch.Budget
-	indexes     *cache.Cache[indexKey, *index]
+	indexes     lru.Cache[indexKey, *index]
 	// located has the batches of the record that was looked up last in each partition, by its ID. They are read next.
-	located *cache.Cache[uint32, extent]
+	located lru.Cache[uint32, extent]
 	// fetchRoom is for the batches that readers fetch ahead, and decodeRoom for their text.
 	fetchRoom, decodeRoom allowance
 	// nextRoom is for fetchNext.
@@ -98,7 +98,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	s := &Store{
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
 		catalog: catalog{peers: cluster.NewPeers(client.Seeds()), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
-		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
+		indexes: lru.NewShared[indexKey, *index](indexesMemory), located: lru.NewShared[uint32, extent](locatedMemory),
 		nextRoom: semaphore.NewWeighted(nextMemory), searchWindow: newSearchWindow(),
 	}
 	s.fetchRoom.left.Store(fetchMemory)

@@ -28,13 +28,13 @@ import (
 	"strings"
 
 	"klogfs/internal/backup/status"
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/logstore"
-	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
@@ -49,7 +49,7 @@ type Set struct {
 	disk       disk.FS
 	info       source.StoredInfo
 	log        *slog.Logger
-	conditions condition.Tracker
+	conditions lasting.Tracker
 	// skipCorrupt makes fetches pass over damage.
 	skipCorrupt bool
 	// verifying has an element for each fetch that reads batches, which takes memory.

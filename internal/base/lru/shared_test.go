@@ -1,10 +1,10 @@
-package cache
+package lru
 
 import "testing"
 
-func TestCache(t *testing.T) {
+func TestShared(t *testing.T) {
 	const size = 1000
-	c := New[string, int](3 * (size + overhead))
+	c := NewShared[string, int](3 * (size + overhead))
 	for i, key := range []string{"a", "b", "c"} {
 		c.Add(key, i, size)
 	}
@@ -16,8 +16,8 @@ func TestCache(t *testing.T) {
 				t.Errorf("%s: %s is %d, %t", step, key, value, ok)
 			}
 		}
-		if c.Len() != len(want) || c.Size != int64(len(want))*(size+overhead) {
-			t.Errorf("%s: %d values with %d bytes, want %d", step, c.Len(), c.Size, len(want))
+		if len(c.Keys()) != len(want) || c.Size() != int64(len(want))*(size+overhead) {
+			t.Errorf("%s: the keys %q with %d bytes, want %d keys", step, c.Keys(), c.Size(), len(want))
 		}
 	}
 	check("three values", map[string]int{"a": 0, "b": 1, "c": 2})
