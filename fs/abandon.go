@@ -4,7 +4,7 @@ import (
 	"context"
 	"syscall"
 
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // A job runs a function that can be stuck where its context has no effect, such as in the wait for a schema. A program
@@ -54,7 +54,7 @@ func abandonable[T any](request context.Context, m *Mount, f func(context.Contex
 }
 
 // waitsForSchemas reports whether text in a format may have to wait for a schema.
-func (m *Mount) waitsForSchemas(f logstore.Format) bool { return f.Decodes() && m.opts.Schemas != nil }
+func (m *Mount) waitsForSchemas(f format.Format) bool { return f.Decodes() && m.opts.Schemas != nil }
 
 // dropRead cancels a read, and releases its text when it has ended.
 func dropRead(j *job[reply]) {

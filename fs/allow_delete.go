@@ -9,7 +9,6 @@ import (
 
 	"klogfs/internal/source"
 	"klogfs/internal/source/cleanup"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/partition"
 )
@@ -33,7 +32,7 @@ func (n *dirNode) checkRemoval(name, what string) syscall.Errno {
 }
 
 // checkKeepsRecords returns an error unless a log start offset would leave a partition as it is.
-func checkKeepsRecords(ctx context.Context, p Partition, before int64) error {
+func checkKeepsRecords(ctx context.Context, p source.Partition, before int64) error {
 	st, err := statusOf(p)(ctx)
 	if err != nil {
 		return err
@@ -46,7 +45,7 @@ func checkKeepsRecords(ctx context.Context, p Partition, before int64) error {
 	}
 	switch {
 	case before < 0, before > st.LogEndOffset:
-		return fmt.Errorf("offset %d of %s: %w", before, p.Name(), logstore.ErrOffsetOutOfRange)
+		return fmt.Errorf("offset %d of %s: %w", before, p.Name(), partition.ErrOffsetOutOfRange)
 	case before > st.LogStartOffset:
 		return fmt.Errorf("that would delete the records from offset %d to %d; %w", st.LogStartOffset, before-1, errNeedsAllowDelete)
 	}
@@ -104,7 +103,7 @@ func (m *Mount) checkLimits(ctx context.Context, topic string, changes map[strin
 	return err
 }
 
-func statusOf(p Partition) cleanup.Log {
+func statusOf(p source.Partition) cleanup.Log {
 	return func(ctx context.Context) (partition.Status, error) {
 		if err := p.AwaitReady(ctx); err != nil {
 			return partition.Status{}, err

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
 
@@ -25,7 +24,7 @@ func useText(ctx context.Context, raw []byte, do func(ctx context.Context, chang
 		values, err = parseProperties(text)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", logstore.ErrInvalidConfig, err)
+		return fmt.Errorf("%w: %w", config.ErrInvalidConfig, err)
 	}
 	changes := config.Normalize(values)
 	for key, value := range changes {
@@ -33,7 +32,7 @@ func useText(ctx context.Context, raw []byte, do func(ctx context.Context, chang
 			changes[key] = " " // as config.WithChanges takes it
 		}
 	}
-	if err = do(ctx, changes); errors.Is(err, logstore.ErrInvalidConfig) {
+	if err = do(ctx, changes); errors.Is(err, config.ErrInvalidConfig) {
 		if line := lineOfError(text, values, err); line > 0 {
 			err = fmt.Errorf("line %d: %w", line, err)
 		}

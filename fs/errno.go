@@ -11,9 +11,16 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/admission"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/textfile"
+	"klogfs/logstore/txn"
 )
 
 // errnos maps errors to errnos. The first match counts.
@@ -21,32 +28,32 @@ var errnos = []struct {
 	err   error
 	errno syscall.Errno
 }{
-	{logstore.ErrNoRecord, syscall.ENOENT},
+	{layout.ErrNoRecord, syscall.ENOENT},
 	{logstore.ErrUnknownTopic, syscall.ENOENT},
 	{groups.ErrNotConsumerGroup, syscall.ENOTSUP},
-	{logstore.ErrUnknownGroup, syscall.ENOENT},
-	{logstore.ErrInvalidGroup, syscall.EINVAL},
-	{logstore.ErrOffsetOutOfRange, syscall.EINVAL},
-	{logstore.ErrInvalidTopic, syscall.EINVAL},
-	{logstore.ErrNameTooLong, syscall.ENAMETOOLONG},
+	{groups.ErrUnknownGroup, syscall.ENOENT},
+	{groups.ErrInvalidGroup, syscall.EINVAL},
+	{partition.ErrOffsetOutOfRange, syscall.EINVAL},
+	{layout.ErrInvalidTopic, syscall.EINVAL},
+	{layout.ErrNameTooLong, syscall.ENAMETOOLONG},
 	{logstore.ErrTopicExists, syscall.EEXIST},
 	{logstore.ErrPartitionOrder, syscall.EPERM},
-	{logstore.ErrInvalidConfig, syscall.EINVAL},
-	{logstore.ErrReadOnly, syscall.EROFS},
-	{logstore.ErrTooLarge, syscall.EMSGSIZE},
-	{logstore.ErrInvalidBatch, syscall.EINVAL},
-	{logstore.ErrInvalidRecord, syscall.EINVAL},
-	{logstore.ErrInvalidLine, syscall.EINVAL},
+	{config.ErrInvalidConfig, syscall.EINVAL},
+	{partition.ErrReadOnly, syscall.EROFS},
+	{produce.ErrTooLarge, syscall.EMSGSIZE},
+	{txn.ErrInvalidBatch, syscall.EINVAL},
+	{config.ErrInvalidRecord, syscall.EINVAL},
+	{format.ErrInvalidLine, syscall.EINVAL},
 	{admission.ErrRefused, syscall.EINVAL},
-	{logstore.ErrNotDeletable, syscall.EPERM},
+	{partition.ErrNotDeletable, syscall.EPERM},
 	{errNeedsAllowDelete, syscall.EPERM},
-	{logstore.ErrDeleted, syscall.ESTALE},
-	{logstore.ErrOffline, syscall.EIO},
-	{logstore.ErrLost, syscall.EIO},
-	{logstore.ErrRecovering, syscall.EAGAIN},
-	{logstore.ErrClosed, syscall.EIO},
-	{logstore.ErrNotLogDir, syscall.EINVAL},
-	{logstore.ErrLocked, syscall.EBUSY},
+	{layout.ErrDeleted, syscall.ESTALE},
+	{partition.ErrOffline, syscall.EIO},
+	{partition.ErrLost, syscall.EIO},
+	{partition.ErrRecovering, syscall.EAGAIN},
+	{layout.ErrClosed, syscall.EIO},
+	{logdir.ErrNotLogDir, syscall.EINVAL},
+	{disk.ErrLocked, syscall.EBUSY},
 	{batch.ErrTooManyHeaders, syscall.E2BIG},
 	{errOpenMemory, syscall.ENOBUFS},
 	{textfile.ErrEstimated, syscall.EFBIG},
@@ -66,15 +73,15 @@ var remedies = []struct {
 	err  error
 	text string
 }{
-	{logstore.ErrTooLarge, "write smaller records, or raise max.message.bytes in the topic's config"},
-	{logstore.ErrInvalidLine, "correct the input, and write the rest again"},
-	{logstore.ErrInvalidBatch, "write record batches as a producer sends them, and text to the file write"},
-	{logstore.ErrInvalidRecord, `write.tsv and write.jsonl take keys; to encode with schemas, give write.jsonl {"decoded":{"key":…,"value":…}}; ` +
+	{produce.ErrTooLarge, "write smaller records, or raise max.message.bytes in the topic's config"},
+	{format.ErrInvalidLine, "correct the input, and write the rest again"},
+	{txn.ErrInvalidBatch, "write record batches as a producer sends them, and text to the file write"},
+	{config.ErrInvalidRecord, `write.tsv and write.jsonl take keys; to encode with schemas, give write.jsonl {"decoded":{"key":…,"value":…}}; ` +
 		"the topic's status.json shows its settings"},
-	{logstore.ErrInvalidConfig, "correct it, and try again"},
-	{logstore.ErrOffsetOutOfRange, "the partition's status.json has the range of its offsets"},
-	{logstore.ErrDeleted, "open the file again"},
-	{logstore.ErrRecovering, "try again when recovering in status.json is 0"},
+	{config.ErrInvalidConfig, "correct it, and try again"},
+	{partition.ErrOffsetOutOfRange, "the partition's status.json has the range of its offsets"},
+	{layout.ErrDeleted, "open the file again"},
+	{partition.ErrRecovering, "try again when recovering in status.json is 0"},
 	{batch.ErrTooManyHeaders, "read them in the record's file .json"},
 	{errOpenMemory, "close files, or write or read fewer large records at the same time"},
 	{syscall.ENOSPC, "delete records or files to make room"},

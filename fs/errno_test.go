@@ -11,6 +11,13 @@ import (
 
 	"klogfs/batch"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
+	"klogfs/logstore/txn"
 )
 
 func TestToErrno(t *testing.T) {
@@ -19,21 +26,21 @@ func TestToErrno(t *testing.T) {
 		want syscall.Errno
 	}{
 		{nil, 0},
-		{logstore.ErrNoRecord, syscall.ENOENT},
+		{layout.ErrNoRecord, syscall.ENOENT},
 		{logstore.ErrUnknownTopic, syscall.ENOENT},
-		{logstore.ErrInvalidTopic, syscall.EINVAL},
-		{logstore.ErrNameTooLong, syscall.ENAMETOOLONG},
+		{layout.ErrInvalidTopic, syscall.EINVAL},
+		{layout.ErrNameTooLong, syscall.ENAMETOOLONG},
 		{logstore.ErrTopicExists, syscall.EEXIST},
 		{logstore.ErrPartitionOrder, syscall.EPERM},
-		{logstore.ErrInvalidConfig, syscall.EINVAL},
-		{logstore.ErrReadOnly, syscall.EROFS},
-		{logstore.ErrTooLarge, syscall.EMSGSIZE},
-		{logstore.ErrInvalidBatch, syscall.EINVAL},
-		{logstore.ErrDeleted, syscall.ESTALE},
-		{fmt.Errorf("%w: %w", logstore.ErrOffline, syscall.ENOSPC), syscall.EIO},
-		{logstore.ErrClosed, syscall.EIO},
-		{logstore.ErrNotLogDir, syscall.EINVAL},
-		{logstore.ErrLocked, syscall.EBUSY},
+		{config.ErrInvalidConfig, syscall.EINVAL},
+		{partition.ErrReadOnly, syscall.EROFS},
+		{produce.ErrTooLarge, syscall.EMSGSIZE},
+		{txn.ErrInvalidBatch, syscall.EINVAL},
+		{layout.ErrDeleted, syscall.ESTALE},
+		{fmt.Errorf("%w: %w", partition.ErrOffline, syscall.ENOSPC), syscall.EIO},
+		{layout.ErrClosed, syscall.EIO},
+		{logdir.ErrNotLogDir, syscall.EINVAL},
+		{disk.ErrLocked, syscall.EBUSY},
 		{&batch.CorruptionError{Cause: batch.ErrCRC}, syscall.EIO},
 		{&batch.CorruptionError{Cause: syscall.ENOENT}, syscall.EIO},
 		{&os.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}, syscall.ENOSPC},

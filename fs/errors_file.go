@@ -13,7 +13,7 @@ import (
 
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 var idErrors = inode(syscall.S_IFREG, 0, kindErrors, 0)
@@ -127,7 +127,7 @@ func (m *Mount) logFailure(operation, name string, err error) {
 	case syscall.EIO, syscall.ENOSPC, syscall.EDQUOT:
 		level = slog.LevelError
 	}
-	if errors.Is(err, logstore.ErrClosed) { // the mount was ended while it was in use
+	if errors.Is(err, layout.ErrClosed) { // the mount was ended while it was in use
 		level = slog.LevelInfo
 	}
 	m.log.Log(context.Background(), level, operation, slog.String("name", name), slog.Any("cause", err), slog.String("errno", errno.Error()))

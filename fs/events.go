@@ -45,7 +45,7 @@ type viewKey struct {
 // watchedView is a view that is open, by any of its nodes.
 type watchedView struct {
 	path string
-	p    Partition
+	p    source.Partition
 	// to is the offset at which its selection ends.
 	to int64
 	// end is the end of the log at the first open, or at the last event.
@@ -158,14 +158,14 @@ func (e *events) viewsOrStop() map[viewKey]*watchedView {
 }
 
 // growingPartitions returns the partitions whose views can grow, sorted by topic.
-func growingPartitions(views map[viewKey]*watchedView) []Partition {
-	byID := map[uint32]Partition{}
+func growingPartitions(views map[viewKey]*watchedView) []source.Partition {
+	byID := map[uint32]source.Partition{}
 	for _, view := range views {
 		if view.canGrow() && !view.p.Deleted() {
 			byID[view.p.ID()] = view.p
 		}
 	}
-	return slices.SortedFunc(maps.Values(byID), func(a, b Partition) int {
+	return slices.SortedFunc(maps.Values(byID), func(a, b source.Partition) int {
 		return cmp.Compare(a.TopicPartition().Topic, b.TopicPartition().Topic)
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
 )
 
 // If klogfs can't see that a close(2) is the last one, the record or setting takes effect just after it. The program's
@@ -22,7 +23,7 @@ func (m *Mount) awaitReleases(ctx context.Context, topic string) error {
 }
 
 // refresh is like awaitClosed, and then finds what another process has added to a partition.
-func (m *Mount) refresh(ctx context.Context, p Partition) error {
+func (m *Mount) refresh(ctx context.Context, p source.Partition) error {
 	if err := m.awaitClosed(ctx, p.TopicPartition().Topic); err != nil {
 		return err
 	}

@@ -12,7 +12,8 @@ import (
 	"klogfs/fs/internal/caller"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // limits bound the measuring that nobody has asked for, in bytes of logs. Python calls fstat before it reads one line,
@@ -63,7 +64,7 @@ type measuring struct {
 // measuredView identifies a view.
 type measuredView struct {
 	records
-	format logstore.Format
+	format format.Format
 	// by is set if only the part is measured that a program jumps over.
 	by caller.Program
 }
@@ -72,7 +73,7 @@ type measuredView struct {
 type records struct {
 	partition uint32
 	isTopic   bool
-	only      logstore.Selection
+	only      view.Selection
 }
 
 func (n *viewNode) records() records { return records{n.p.ID(), n.isTopic, n.only} }
@@ -175,7 +176,7 @@ func (m *Mount) warnOfEstimate(refused *measurement) {
 }
 
 // longWaits returns the measurements that have taken long, of one partition or, if that is nil, of all.
-func (all *measuring) longWaits(of Partition) (waits []tree.Measurement) {
+func (all *measuring) longWaits(of source.Partition) (waits []tree.Measurement) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, r := range all.running {

@@ -12,12 +12,12 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 func TestBudget(t *testing.T) {
 	const size = 100
-	view := func(partition uint32, f logstore.Format) measuredView {
+	view := func(partition uint32, f format.Format) measuredView {
 		return measuredView{records: records{partition: partition}, format: f}
 	}
 	var b budget
@@ -28,17 +28,17 @@ func TestBudget(t *testing.T) {
 			t.Fatalf("%d bytes: %v", bytes, got)
 		}
 	}
-	spend(view(1, logstore.FormatValues), 80, true)
-	spend(view(1, logstore.FormatValues), 70, true) // after an interruption
-	b.used(view(1, logstore.FormatValues))
-	spend(view(1, logstore.FormatValues), 70, false) // these are new records
-	spend(view(1, logstore.FormatTSV), 90, true)     // only 10 of these are
-	spend(view(2, logstore.FormatValues), 11, false)
+	spend(view(1, format.Values), 80, true)
+	spend(view(1, format.Values), 70, true) // after an interruption
+	b.used(view(1, format.Values))
+	spend(view(1, format.Values), 70, false) // these are new records
+	spend(view(1, format.TSV), 90, true)     // only 10 of these are
+	spend(view(2, format.Values), 11, false)
 	now = now.Add(refillTime / 2)
-	spend(view(2, logstore.FormatValues), 61, false)
-	spend(view(2, logstore.FormatValues), 59, true)
+	spend(view(2, format.Values), 61, false)
+	spend(view(2, format.Values), 59, true)
 	now = now.Add(100 * refillTime)
-	spend(view(3, logstore.FormatValues), size+1, false)
+	spend(view(3, format.Values), size+1, false)
 	if len(b.paid) != 0 {
 		t.Errorf("%d old payments are kept", len(b.paid))
 	}

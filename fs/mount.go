@@ -68,7 +68,7 @@ type Options struct {
 
 // Mount is a mounted store.
 type Mount struct {
-	store    Store
+	store    source.Store
 	can      *source.Abilities
 	info     source.Info
 	recent   *recent.Reader
@@ -114,7 +114,7 @@ type Mount struct {
 // close the store after Wait. Outside Linux, the error matches errors.ErrUnsupported.
 // The mount makes no inotify events: they need a second process, which only the klogfs command starts.
 // Without it, Linux can also put zeros into sendfile(2) of a view that grows, as in other FUSE file systems. read(2) is safe.
-func New(store Store, mountPoint string, opts Options) (*Mount, error) {
+func New(store source.Store, mountPoint string, opts Options) (*Mount, error) {
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}

@@ -15,8 +15,8 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/logdir"
 )
 
 // fsType is the file system type of klogfs mounts.
@@ -214,12 +214,12 @@ func checkNesting(point string, logDirs []string) error {
 // checkNoLogDir returns an error for a log directory and for any path inside one. The mount would
 // hide files from the process that writes them.
 func checkNoLogDir(path, point string, logDirs []string) error {
-	switch dir := logstore.LogDirAround(point); {
+	switch dir := logdir.Around(point); {
 	case dir == "":
 		return nil
 	case dir != point:
 		return fmt.Errorf("%s is inside the log directory %s: choose another mount point", path, dir)
-	case len(logDirs) == 1 && !logstore.IsLogDir(logDirs[0]):
+	case len(logDirs) == 1 && !logdir.IsLogDir(logDirs[0]):
 		return fmt.Errorf("%s is a log directory: did you mean klogfs mount %s %s?", path, usertext.ShellPath(path), usertext.ShellPath(logDirs[0]))
 	}
 	return fmt.Errorf("%s is a log directory", path)

@@ -12,9 +12,10 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // offsetFile returns the file offset. It shows the committed offset, and commits what is written
@@ -52,7 +53,7 @@ func (n *committedNode) commit(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
-	return n.m.store.CommitOffsets(ctx, n.group, map[logstore.TopicPartition]int64{n.tp: offset})
+	return n.m.store.CommitOffsets(ctx, n.group, map[naming.TopicPartition]int64{n.tp: offset})
 }
 
 // parse returns the offset for a number, "earliest" or "latest".
@@ -76,7 +77,7 @@ func (n *committedNode) parse(ctx context.Context, text string) (int64, error) {
 }
 
 // stableEnd returns the offset up to which a reader may commit.
-func stableEnd(ctx context.Context, p Partition) (int64, error) {
+func stableEnd(ctx context.Context, p source.Partition) (int64, error) {
 	_, end, err := p.Bounds(ctx)
 	if stored, ok := p.(source.StoredPartition); ok && err == nil { // the bounds of a cluster end there anyway
 		return stored.StableEnd()
@@ -98,9 +99,9 @@ func (n *groupNode) commitAll(ctx context.Context, line string) error {
 	if err := json.Unmarshal([]byte(line), &byName); err != nil {
 		return fmt.Errorf("%w; use klogfs groups, which writes this file: %w", err, syscall.EINVAL)
 	}
-	offsets := make(map[logstore.TopicPartition]int64, len(byName))
+	offsets := make(map[naming.TopicPartition]int64, len(byName))
 	for name, offset := range byName {
-		tp, err := logstore.ParseTopicPartition(name)
+		tp, err := layout.ParseTopicPartition(name)
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -22,7 +23,7 @@ import (
 type committedNode struct {
 	dirNode
 	group string
-	tp    logstore.TopicPartition
+	tp    naming.TopicPartition
 }
 
 const (
@@ -38,7 +39,7 @@ func (n *committedNode) committed(ctx context.Context) (groups.Committed, error)
 	}
 	c, ok := all[n.tp]
 	if !ok {
-		return c, fmt.Errorf("%s of group %q: %w", n.tp, n.group, logstore.ErrUnknownGroup)
+		return c, fmt.Errorf("%s of group %q: %w", n.tp, n.group, groups.ErrUnknownGroup)
 	}
 	return c, nil
 }
@@ -57,7 +58,7 @@ func (n *committedNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fus
 }
 
 // partition returns the partition. If it is on another disk, the error is a source.MissingError instead of ErrUnknownTopic.
-func (n *committedNode) partition(ctx context.Context) (Partition, error) {
+func (n *committedNode) partition(ctx context.Context) (source.Partition, error) {
 	p, err := n.m.store.Partition(ctx, n.tp)
 	if !errors.Is(err, logstore.ErrUnknownTopic) || n.m.info.Slow() { // a cluster has all its partitions
 		return p, err

@@ -21,7 +21,7 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // configNode shows a topic's configuration as properties. The keys that are written between open and close
@@ -95,7 +95,7 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 // with the same name.
 func (n *configNode) configure(ctx context.Context, changes map[string]string) error {
 	if n.of.Deleted() {
-		return logstore.ErrDeleted
+		return layout.ErrDeleted
 	}
 	if len(changes) == 0 {
 		return nil

@@ -15,19 +15,20 @@ import (
 
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
-	"klogfs/logstore"
+	"klogfs/internal/source"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
 )
 
 // followNode shows the records that are appended after it was opened. Reads wait for them.
 type followNode struct {
 	node
-	p      Partition
-	format logstore.Format
+	p      source.Partition
+	format format.Format
 }
 
 // enterFollow looks up a follow file of a partition or a wholeTopic.
-func (n *node) enterFollow(ctx context.Context, p Partition, f logstore.Format, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
+func (n *node) enterFollow(ctx context.Context, p source.Partition, f format.Format, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
 	follow := &followNode{node{m: n.m}, p, f}
 	follow.attr(&out.Attr)
 	return n.NewInode(ctx, follow, id)
@@ -49,7 +50,7 @@ func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, n.denied()
 	}
 	err := n.m.refreshToRead(ctx, n.p)
-	var f Follower
+	var f source.Follower
 	if err == nil {
 		err = n.m.untilEnded(ctx, func(ctx context.Context) (err error) {
 			f, err = n.p.Follow(ctx, n.format)
@@ -64,7 +65,7 @@ func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 
 // followHandle is a followNode that is open.
 type followHandle struct {
-	f Follower
+	f source.Follower
 	n *followNode
 	// wasRead is set after the first read(2).
 	wasRead atomic.Bool
@@ -98,7 +99,7 @@ func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.Rea
 }
 
 // read is like Follower.ReadText, but also ends with the context while it waits for a schema or a bucket.
-func (h *followHandle) read(ctx context.Context, size int) ([]byte, Buffer, error) {
+func (h *followHandle) read(ctx context.Context, size int) ([]byte, source.Buffer, error) {
 	if !h.n.m.waitsForSchemas(h.n.format) && !h.n.m.isBucket {
 		return h.f.ReadText(ctx, size)
 	}

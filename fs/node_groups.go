@@ -11,10 +11,12 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/kernel"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
 )
 
 // groupsNode is groups/, with a directory for each consumer group.
@@ -46,7 +48,7 @@ func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 
 // hasNoCommits reports whether an error only says that a consumer group hasn't committed an offset yet.
 func hasNoCommits(err error) bool {
-	return errors.Is(err, logstore.ErrUnknownGroup) && !errors.Is(err, groups.ErrNotConsumerGroup)
+	return errors.Is(err, groups.ErrUnknownGroup) && !errors.Is(err, groups.ErrNotConsumerGroup)
 }
 
 // awaitGroups waits until the groups and their commits are known, or the caller is terminated.
@@ -84,7 +86,7 @@ func (n *groupsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 
 // deleteOffsets deletes the offsets that a group committed for some partitions, or for all if none is
 // given. It does nothing if there are none. name is the entry that the caller removes.
-func (n *dirNode) deleteOffsets(ctx context.Context, name, group string, partitions ...logstore.TopicPartition) syscall.Errno {
+func (n *dirNode) deleteOffsets(ctx context.Context, name, group string, partitions ...naming.TopicPartition) syscall.Errno {
 	if errno := n.checkRemoval(name, "committed offsets"); errno != 0 {
 		return errno
 	}
@@ -101,7 +103,7 @@ func (n *dirNode) deleteOffsets(ctx context.Context, name, group string, partiti
 	return n.m.errno("delete offsets", group, err)
 }
 
-func (m *Mount) reportDeletedOffsets(group string, partitions []logstore.TopicPartition) {
+func (m *Mount) reportDeletedOffsets(group string, partitions []naming.TopicPartition) {
 	heading := tree.GroupsDir + "/" + group + ": deleted the committed offsets of"
 	if len(partitions) == 0 {
 		m.removed.add(tree.GroupsDir, group)
@@ -131,7 +133,7 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	case tree.ExpiresFile:
 		return n.enterExpires(ctx, out)
 	}
-	tp, err := logstore.ParseTopicPartition(name)
+	tp, err := layout.ParseTopicPartition(name)
 	if err != nil {
 		return nil, syscall.ENOENT
 	}
@@ -175,12 +177,12 @@ func (n *groupNode) enterExpires(ctx context.Context, out *fuse.EntryOut) (*gofs
 }
 
 // partitions returns the group's commits, and all partitions of their topics, sorted.
-func (n *groupNode) partitions(ctx context.Context) (map[logstore.TopicPartition]groups.Committed, []logstore.TopicPartition, error) {
+func (n *groupNode) partitions(ctx context.Context) (map[naming.TopicPartition]groups.Committed, []naming.TopicPartition, error) {
 	commits, err := n.m.store.Group(ctx, n.group)
 	if err != nil && !hasNoCommits(err) {
 		return nil, nil, err
 	}
-	all := map[logstore.TopicPartition]bool{}
+	all := map[naming.TopicPartition]bool{}
 	topics := map[string]bool{}
 	for tp := range commits {
 		all[tp] = true
@@ -192,7 +194,7 @@ func (n *groupNode) partitions(ctx context.Context) (map[logstore.TopicPartition
 			return nil, nil, err
 		}
 		for _, number := range slices.Concat(t.Partitions, t.Missing) {
-			all[logstore.TopicPartition{Topic: name, Partition: number}] = true
+			all[naming.TopicPartition{Topic: name, Partition: number}] = true
 		}
 	}
 	return commits, source.SortedPartitions(all), nil
@@ -227,7 +229,7 @@ func (n *groupNode) Unlink(ctx context.Context, name string) syscall.Errno {
 
 // Rmdir deletes the group's committed offset for a partition.
 func (n *groupNode) Rmdir(ctx context.Context, name string) syscall.Errno {
-	tp, err := logstore.ParseTopicPartition(name)
+	tp, err := layout.ParseTopicPartition(name)
 	if err != nil {
 		return syscall.ENOENT
 	}

@@ -15,8 +15,8 @@ import (
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 	"klogfs/logstore/keys"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
 )
 
@@ -24,7 +24,7 @@ const nameKeys = "keys"
 
 // compacted returns a topic as a source.KeyedTopic. It returns false if the topic isn't compacted. Such a topic has no
 // keys/, because retention may delete the newest value of a key while older values of other keys stay.
-func compacted(t TopicLog) (source.KeyedTopic, bool) {
+func compacted(t source.TopicLog) (source.KeyedTopic, bool) {
 	keyed, ok := t.(source.KeyedTopic)
 	return keyed, ok && keyed.Compacted()
 }
@@ -75,7 +75,7 @@ func (n *keysNode) await(ctx context.Context) syscall.Errno {
 func (n *keysNode) file(ctx context.Context, name string, key []byte) *keyNode {
 	f := &keyNode{writeNode: writeNode{node: node{m: n.m}, to: n.log}, log: n.log, key: key, name: n.log.Name() + "/" + nameKeys + "/" + name}
 	f.path = tree.TopicsDir + "/" + f.name
-	f.open = func() Writer { return writing.NewKeyWriter(n.log, key) }
+	f.open = func() source.Writer { return writing.NewKeyWriter(n.log, key) }
 	f.id = namedInode(syscall.S_IFREG, n.id, kindKey, string(key))
 	f.guest = n.m.guestOf(ctx, f.id)
 	return f
@@ -94,7 +94,7 @@ func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.IsOpen(f.id) // must come first: the record may be appended in between
 	r, err := f.record()
-	if err != nil && (!errors.Is(err, logstore.ErrNoRecord) || !written) {
+	if err != nil && (!errors.Is(err, layout.ErrNoRecord) || !written) {
 		return nil, n.m.errno("look up key", f.name, err)
 	}
 	f.r = r
@@ -148,7 +148,7 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.Unlink(ctx, f.id)
 	err := n.log.DeleteKey([]byte(key))
-	if written && errors.Is(err, logstore.ErrNoRecord) {
+	if written && errors.Is(err, layout.ErrNoRecord) {
 		return 0
 	}
 	if err == nil {
@@ -297,7 +297,7 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 		return nil, 0, n.lookUpAgain()
 	}
 	r, err := n.r.record(ctx)
-	if errors.Is(err, logstore.ErrNoRecord) { // the cleaner removed it
+	if errors.Is(err, layout.ErrNoRecord) { // the cleaner removed it
 		return nil, 0, n.lookUpAgain()
 	}
 	var h gofs.FileHandle

@@ -11,7 +11,7 @@ import (
 
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
 )
 
@@ -59,7 +59,7 @@ func (h *keyReader) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ 
 	if err == nil {
 		value, err = newest.r.ReadPart(ctx, record.PartValue)
 	}
-	if err != nil && !errors.Is(err, logstore.ErrNoRecord) {
+	if err != nil && !errors.Is(err, layout.ErrNoRecord) {
 		return h.n.m.errno("lock key", h.n.name, err)
 	}
 	h.mu.Lock()

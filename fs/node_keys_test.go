@@ -17,19 +17,21 @@ type damagedTopic struct {
 	p *fakePartition
 }
 
-func (damagedTopic) Name() string                      { return "t" }
-func (damagedTopic) Writable() bool                    { return true }
-func (damagedTopic) Deleted() bool                     { return false }
-func (damagedTopic) Partitions() []Partition           { return nil }
-func (damagedTopic) NewValueWriter([]byte) ValueWriter { return fakeValueWriter{} }
+func (damagedTopic) Name() string                             { return "t" }
+func (damagedTopic) Writable() bool                           { return true }
+func (damagedTopic) Deleted() bool                            { return false }
+func (damagedTopic) Partitions() []source.Partition           { return nil }
+func (damagedTopic) NewValueWriter([]byte) source.ValueWriter { return fakeValueWriter{} }
 
-func (t damagedTopic) FindKey([]byte) (Partition, Record, error) { return t.p, damagedRecord{}, nil }
+func (t damagedTopic) FindKey([]byte) (source.Partition, source.Record, error) {
+	return t.p, damagedRecord{}, nil
+}
 
 type damagedRecord struct{ fakeRecord }
 
 func (damagedRecord) ReadPart(context.Context, record.Part) ([]byte, error) { return nil, syscall.EIO }
 
-type fakeValueWriter struct{ ValueWriter }
+type fakeValueWriter struct{ source.ValueWriter }
 
 func (fakeValueWriter) Begin([]byte) {}
 

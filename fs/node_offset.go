@@ -13,7 +13,6 @@ import (
 
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"
 )
@@ -21,7 +20,7 @@ import (
 // offsetsNode is offset/, with a file for each record.
 type offsetsNode struct {
 	dirNode
-	p Partition
+	p source.Partition
 }
 
 const (
@@ -98,7 +97,7 @@ func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64
 func (n *offsetsNode) findRecord(ctx context.Context, offset int64, part record.Part) (_ *recordNode, err error) {
 	r := &recordNode{node: node{m: n.m}, p: n.p, part: part}
 	if part == record.PartJSON {
-		r.json = n.p.Formatter(logstore.FormatJSONL)
+		r.json = n.p.Formatter(format.JSONL)
 	}
 	if r.r, err = r.locate(ctx, offset); err == nil {
 		r.size, err = r.r.PartSize(part)
@@ -151,7 +150,7 @@ type offsetStream struct {
 	n       *offsetsNode
 	from    int64 // first listed offset
 	links   []fuse.DirEntry
-	offsets Offsets
+	offsets source.Offsets
 	more    bool
 	// request is the current one, because the methods of a gofs.DirStream get none.
 	request context.Context
@@ -221,15 +220,15 @@ func (d *offsetStream) Close() { d.offsets.Close() }
 // recordNode is one record: its value, its key, or the whole record as JSON. It doesn't change.
 type recordNode struct {
 	node
-	p    Partition
+	p    source.Partition
 	part record.Part
-	r    Record
+	r    source.Record
 	size int64
 	// json has the schemas if the part is the JSON.
 	json format.Formatter
 }
 
-func (n *recordNode) locate(ctx context.Context, offset int64) (Record, error) {
+func (n *recordNode) locate(ctx context.Context, offset int64) (source.Record, error) {
 	r, err := n.p.Locate(ctx, offset)
 	if err != nil || n.json.Schemas == nil {
 		return r, err
@@ -249,7 +248,7 @@ func (n *recordNode) attr(a *fuse.Attr) {
 }
 
 // record returns the record, located again if its segment was replaced after the lookup.
-func (n *recordNode) record(ctx context.Context) (Record, error) {
+func (n *recordNode) record(ctx context.Context) (source.Record, error) {
 	if !n.r.Stale() || n.p.Deleted() {
 		return n.r, nil
 	}
@@ -281,7 +280,7 @@ func (n *recordNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	return h, fuse.FOPEN_NOFLUSH, n.m.errno("open record", n.p.Name(), err)
 }
 
-func (n *recordNode) open(ctx context.Context, r Record) (gofs.FileHandle, error) {
+func (n *recordNode) open(ctx context.Context, r source.Record) (gofs.FileHandle, error) {
 	n.m.traffic.countRecord(n.p, n.size)
 	stored, ok := r.(source.StoredRecord)
 	if ok && n.part == record.PartValue && n.size >= spliceFrom {

@@ -12,16 +12,17 @@ import (
 	"klogfs/internal/schema"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // partitionNode is the directory of a topic-partition.
 type partitionNode struct {
 	dirNode
-	p Partition
+	p source.Partition
 }
 
-func newPartitionNode(m *Mount, p Partition) *partitionNode {
+func newPartitionNode(m *Mount, p source.Partition) *partitionNode {
 	return &partitionNode{dirNode{node: node{m: m}}, p}
 }
 
@@ -34,12 +35,12 @@ func (n *partitionNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) 
 }
 
 // await waits until a partition is recovered, or the caller is terminated.
-func (m *Mount) await(ctx context.Context, p Partition) syscall.Errno {
+func (m *Mount) await(ctx context.Context, p source.Partition) syscall.Errno {
 	return toErrno(kernel.UntilTerminated(ctx, p.AwaitReady))
 }
 
 // refreshToRead is like refresh, but fails for an incomplete topic of a backup.
-func (m *Mount) refreshToRead(ctx context.Context, p Partition) error {
+func (m *Mount) refreshToRead(ctx context.Context, p source.Partition) error {
 	if err := m.can.CheckComplete(p.TopicPartition().Topic); err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func (m *Mount) refreshToRead(ctx context.Context, p Partition) error {
 
 // awaitTransactions waits until it is known which records are committed, or the caller is terminated. Then
 // records can be found quickly. It fails for an incomplete topic of a backup.
-func (m *Mount) awaitTransactions(ctx context.Context, p Partition) syscall.Errno {
+func (m *Mount) awaitTransactions(ctx context.Context, p source.Partition) syscall.Errno {
 	if err := m.can.CheckComplete(p.TopicPartition().Topic); err != nil {
 		return m.errno("find records", p.Name(), err)
 	}
@@ -74,8 +75,8 @@ const (
 )
 
 // viewFormats has the formats of these views.
-var viewFormats = map[kind]logstore.Format{
-	kindValues: logstore.FormatValues, kindJSONL: logstore.FormatJSONL, kindTSV: logstore.FormatTSV, kindDecoded: logstore.FormatDecoded,
+var viewFormats = map[kind]format.Format{
+	kindValues: format.Values, kindJSONL: format.JSONL, kindTSV: format.TSV, kindDecoded: format.Decoded,
 }
 
 // partitionEntries are the entries of a partition's directory.
@@ -105,11 +106,11 @@ var partitionEntries = []struct {
 // copy or search a tree would wait in them forever.
 var followFormats = map[string]struct {
 	kind   kind
-	format logstore.Format
+	format format.Format
 }{
-	"follow":               {kindFollow, logstore.FormatValues},
-	"follow.jsonl":         {kindFollowJSONL, logstore.FormatJSONL},
-	"follow.decoded.jsonl": {kindFollowDecoded, logstore.FormatDecoded},
+	"follow":               {kindFollow, format.Values},
+	"follow.jsonl":         {kindFollowJSONL, format.JSONL},
+	"follow.decoded.jsonl": {kindFollowDecoded, format.Decoded},
 }
 
 // has reports whether the partition has an entry of a kind. Some need more than a Partition.
@@ -161,7 +162,7 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 				}
 			}
 			if f, ok := viewFormats[e.kind]; ok {
-				return n.enterView(ctx, n.m.newView(n.p, e.kind, n.p.Name()+"/"+name, f, logstore.Everything()), out)
+				return n.enterView(ctx, n.m.newView(n.p, e.kind, n.p.Name()+"/"+name, f, view.Everything()), out)
 			}
 			return n.lookup(ctx, name, e.kind, n.id(e.mode, e.kind), out)
 		}

@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // hangingCluster has a partition that answers only after back is closed.
@@ -21,7 +23,7 @@ type hangingCluster struct {
 	p *hangingPartition
 }
 
-func (c hangingCluster) Partition(context.Context, logstore.TopicPartition) (Partition, error) {
+func (c hangingCluster) Partition(context.Context, naming.TopicPartition) (source.Partition, error) {
 	return c.p, nil
 }
 
@@ -44,7 +46,7 @@ func (p *hangingPartition) wait(ctx context.Context) error {
 	}
 }
 
-func (p *hangingPartition) Locate(ctx context.Context, offset int64) (Record, error) {
+func (p *hangingPartition) Locate(ctx context.Context, offset int64) (source.Record, error) {
 	if err := p.wait(ctx); err != nil {
 		return nil, err
 	}
@@ -59,7 +61,7 @@ func (p *hangingPartition) Bounds(ctx context.Context) (start, end int64, err er
 	return 0, 1, p.wait(ctx)
 }
 
-func (p *hangingPartition) Select(logstore.Format, logstore.Selection) Text {
+func (p *hangingPartition) Select(format.Format, view.Selection) source.Text {
 	return hangingText{fakeText{p.fakePartition}, p}
 }
 

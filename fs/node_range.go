@@ -13,18 +13,19 @@ import (
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/source"
 	"klogfs/internal/source/cutoff"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // rangeSign separates the ends of a range. One of them can be omitted.
 const rangeSign = ".."
 
 // rangeFormats are in the order in which their suffixes are tried.
-var rangeFormats = []logstore.Format{logstore.FormatDecoded, logstore.FormatJSONL, logstore.FormatTSV, logstore.FormatValues}
+var rangeFormats = []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values}
 
 // parseRange parses <a>..<b> with the suffix of a format. If an end is omitted, from or to isn't
 // changed. It returns false if the end is before the start.
-func parseRange(name string, from, to *int64, parse func(string) (int64, bool)) (logstore.Format, bool) {
+func parseRange(name string, from, to *int64, parse func(string) (int64, bool)) (format.Format, bool) {
 	for _, f := range rangeFormats {
 		ends, ok := strings.CutSuffix(name, f.Suffix())
 		if !ok {
@@ -59,7 +60,7 @@ func (n *dirNode) noRange(name string, from, to int64) syscall.Errno {
 
 // lookupRange looks up a range of offsets.
 func (n *offsetsNode) lookupRange(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	only := logstore.Everything()
+	only := view.Everything()
 	f, ok := parseRange(name, &only.From, &only.To, parseOffset)
 	if !ok {
 		return nil, n.noRange(name, only.From, only.To)
@@ -110,8 +111,8 @@ func (n *viewNode) selectText(ctx context.Context) (source.Text, error) {
 }
 
 // parseRange parses a range of times. Both ends are relative to the same current time.
-func (n *timesNode) parseRange(name string) (logstore.Format, logstore.Selection, syscall.Errno) {
-	only, now := logstore.Everything(), time.Now()
+func (n *timesNode) parseRange(name string) (format.Format, view.Selection, syscall.Errno) {
+	only, now := view.Everything(), time.Now()
 	parse := func(s string) (int64, bool) { return n.parse(name, s, now) }
 	f, ok := parseRange(name, &only.Since, &only.Before, parse)
 	if !ok {

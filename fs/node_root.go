@@ -11,8 +11,9 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 const (
@@ -33,7 +34,7 @@ var (
 	idSample     = inode(syscall.S_IFREG, 0, kindSample, 0)
 )
 
-func idPartition(p Partition) gofs.StableAttr {
+func idPartition(p source.Partition) gofs.StableAttr {
 	return inode(syscall.S_IFDIR, p.ID(), kindPartition, 0)
 }
 
@@ -86,8 +87,8 @@ func (m *Mount) setAside(context.Context) (content, error) {
 }
 
 // partition returns the partition for a directory name, or ENOENT.
-func (m *Mount) partition(ctx context.Context, name string) (Partition, syscall.Errno) {
-	tp, err := logstore.ParseTopicPartition(name)
+func (m *Mount) partition(ctx context.Context, name string) (source.Partition, syscall.Errno) {
+	tp, err := layout.ParseTopicPartition(name)
 	if err != nil {
 		return nil, syscall.ENOENT
 	}
@@ -121,7 +122,7 @@ func (n *rootNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) sysca
 
 // Mkdir creates a partition: the next one of its topic, or partition 0 of a new topic.
 func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	tp, err := logstore.ParseTopicPartition(name)
+	tp, err := layout.ParseTopicPartition(name)
 	if err != nil {
 		err = fmt.Errorf("%w; mkdir %s creates a topic", err, usertext.ShellWord(tree.TopicsDir+"/"+name))
 	} else {
@@ -135,7 +136,7 @@ func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.E
 
 // Rmdir deletes a partition, if the mount allows it.
 func (n *rootNode) Rmdir(ctx context.Context, name string) syscall.Errno {
-	tp, err := logstore.ParseTopicPartition(name)
+	tp, err := layout.ParseTopicPartition(name)
 	if err != nil {
 		return n.refuseRemoval(name, errProtected) // topics, groups, raw
 	}

@@ -9,28 +9,29 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
 // SchemaFinder finds the schema for a record of a partition.
 type SchemaFinder interface {
-	Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
+	Find(id schema.ID, tp naming.TopicPartition) (*schema.Schema, error)
 }
 
 // schemaEncoder is a SchemaFinder with which records can also be written.
 type schemaEncoder interface {
-	EncoderFor(tp logstore.TopicPartition, id schema.ID) format.Encoder
-	Latest(subject string, tp logstore.TopicPartition) (schema.Lookup, error)
+	EncoderFor(tp naming.TopicPartition, id schema.ID) format.Encoder
+	Latest(subject string, tp naming.TopicPartition) (schema.Lookup, error)
 }
 
 // schemasNode is the directory schema.Dir of a partition. klogfs cat and klogfs produce use it, and so need no access to
 // the mount's registry.
 type schemasNode struct {
 	dirNode
-	p Partition
+	p source.Partition
 }
 
 // Deleted implements kernel.Deletable.

@@ -11,13 +11,14 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/source"
 )
 
 // timesNode is time/, with a link from each time to the first record at or after it. Times can be
 // looked up, but aren't listed.
 type timesNode struct {
 	dirNode
-	p Partition
+	p source.Partition
 }
 
 // Deleted implements kernel.Deletable.

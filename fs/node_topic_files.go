@@ -13,8 +13,10 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/search/topictext"
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // The files that read all partitions of a topic aren't listed: programs that copy or search a tree would read each record once more.
@@ -35,7 +37,7 @@ func (m *Mount) newTopicTexts() *topictext.Texts {
 
 // wholeTopic is a topic as the subject of a view or a follow file. Its first partition identifies it.
 type wholeTopic struct {
-	Partition
+	source.Partition
 	m *Mount
 }
 
@@ -55,7 +57,7 @@ func (t wholeTopic) Sync() error {
 }
 
 // Follow returns a reader of the new records of all partitions.
-func (t wholeTopic) Follow(ctx context.Context, f logstore.Format) (Follower, error) {
+func (t wholeTopic) Follow(ctx context.Context, f format.Format) (source.Follower, error) {
 	return t.m.topicTexts.Follow(ctx, t.Partition, f)
 }
 
@@ -76,7 +78,7 @@ func (n *topicNode) enterReader(ctx context.Context, name string, out *fuse.Entr
 		switch {
 		case e.name != name:
 		case isView:
-			return n.enterView(ctx, newTopicView(topic, e.kind, name, f, logstore.Everything()), out)
+			return n.enterView(ctx, newTopicView(topic, e.kind, name, f, view.Everything()), out)
 		case e.kind == kindTimes:
 			dir := &topicTimesNode{timesNode{dirNode{node: node{m: n.m}}, n.first}}
 			return n.enterDir(ctx, dir, topic.id(syscall.S_IFDIR, kindTimes), out), 0

@@ -15,7 +15,8 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // topicViewNode is a view of all partitions of a topic. Each lookup gets a node of its own, whose open files share one text.
@@ -27,7 +28,7 @@ type topicViewNode struct {
 }
 
 // newTopicView returns the node of a view with a path in the directory of a topic.
-func newTopicView(t wholeTopic, k kind, name string, f logstore.Format, only logstore.Selection) *topicViewNode {
+func newTopicView(t wholeTopic, k kind, name string, f format.Format, only view.Selection) *topicViewNode {
 	path := t.Name() + "/" + name
 	return &topicViewNode{
 		viewNode: viewNode{node: node{m: t.m}, p: t, isTopic: true, name: path, number: t.m.viewNumber(t.Partition, k, path), format: f, only: only},

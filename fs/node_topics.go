@@ -12,6 +12,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
@@ -31,8 +32,8 @@ func (n *topicsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 }
 
 // firstPartition returns the first partition of a topic. Its ID identifies the topic.
-func (m *Mount) firstPartition(ctx context.Context, topic string) (Partition, error) {
-	p, err := m.store.Partition(ctx, logstore.TopicPartition{Topic: topic})
+func (m *Mount) firstPartition(ctx context.Context, topic string) (source.Partition, error) {
+	p, err := m.store.Partition(ctx, naming.TopicPartition{Topic: topic})
 	if !errors.Is(err, logstore.ErrUnknownTopic) {
 		return p, err
 	}
@@ -45,7 +46,7 @@ func (m *Mount) firstPartition(ctx context.Context, topic string) (Partition, er
 		m.refused(path.Join(tree.TopicsDir, topic), fmt.Errorf("%w: %s", missing, source.MissingAdvice))
 		return nil, logstore.ErrUnknownTopic
 	}
-	return m.store.Partition(ctx, logstore.TopicPartition{Topic: topic, Partition: t.Partitions[0]})
+	return m.store.Partition(ctx, naming.TopicPartition{Topic: topic, Partition: t.Partitions[0]})
 }
 
 func idTopic(id uint32) gofs.StableAttr { return inode(syscall.S_IFDIR, id, kindTopic, 0) }
@@ -60,8 +61,8 @@ func (n *topicsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno
 }
 
 // firstPartitions returns the first partition of each topic in a sorted list.
-func firstPartitions(all []Partition) []Partition {
-	return slices.CompactFunc(slices.Clone(all), func(a, b Partition) bool { return a.TopicPartition().Topic == b.TopicPartition().Topic })
+func firstPartitions(all []source.Partition) []source.Partition {
+	return slices.CompactFunc(slices.Clone(all), func(a, b source.Partition) bool { return a.TopicPartition().Topic == b.TopicPartition().Topic })
 }
 
 // Mkdir creates a topic with num.partitions partitions.
@@ -87,7 +88,7 @@ func (n *topicsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 type topicNode struct {
 	dirNode
 	topic string
-	first Partition
+	first source.Partition
 }
 
 // fileID returns the identity of a file in the directory.
@@ -152,7 +153,7 @@ func (n *topicNode) enterWriter(ctx context.Context, name string, k, like kind, 
 	return n.node.enterWriter(ctx, name, t, n.m.newWriter(like, t, n.first, schema.ID{}), n.fileID(k), out), 0
 }
 
-func idTopicPartition(p Partition) gofs.StableAttr {
+func idTopicPartition(p source.Partition) gofs.StableAttr {
 	return inode(syscall.S_IFLNK, p.ID(), kindTopicPartition, 0)
 }
 
@@ -172,7 +173,7 @@ func (n *topicNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno)
 		}
 	}
 	for _, number := range t.Partitions {
-		p, err := n.m.store.Partition(ctx, logstore.TopicPartition{Topic: n.topic, Partition: number})
+		p, err := n.m.store.Partition(ctx, naming.TopicPartition{Topic: n.topic, Partition: number})
 		if err == nil { // else it was deleted just now
 			entries = append(entries, entry(strconv.Itoa(int(number)), idTopicPartition(p)))
 		}

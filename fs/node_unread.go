@@ -11,7 +11,7 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
 
@@ -20,14 +20,14 @@ type unreadFile struct {
 	name string
 	// like is the name of the partition's view in the same format.
 	like   string
-	format logstore.Format
+	format format.Format
 	kind   kind
 }
 
 var unreadFiles = []unreadFile{
-	{"unread", nameValues, logstore.FormatValues, kindUnreadValues},
-	{"unread.jsonl", nameJSONL, logstore.FormatJSONL, kindUnreadJSONL},
-	{"unread.decoded.jsonl", nameDecoded, logstore.FormatDecoded, kindUnreadDecoded},
+	{"unread", nameValues, format.Values, kindUnreadValues},
+	{"unread.jsonl", nameJSONL, format.JSONL, kindUnreadJSONL},
+	{"unread.decoded.jsonl", nameDecoded, format.Decoded, kindUnreadDecoded},
 }
 
 // stablePath is like pathOf, but also works after the directory was removed. A view's inode number depends on its path.

@@ -14,20 +14,21 @@ import (
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/textfile"
+	"klogfs/logstore/view"
 )
 
 // viewReader is the part of a TextReader that an open view needs.
 type viewReader interface {
-	ReadText(ctx context.Context, pos int64, size int) ([]byte, Buffer, error)
+	ReadText(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error)
 	Close()
 }
 
 // estimatingReader is a viewReader whose size may be an estimate.
 type estimatingReader interface {
 	SetUpperHalf(textfile.UpperHalf)
-	ReadPages(ctx context.Context, pos int64, size int) ([]byte, Buffer, error)
+	ReadPages(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error)
 }
 
 // viewNode shows records of a partition as one text. The text grows, so the kernel must not cache
@@ -37,13 +38,13 @@ type estimatingReader interface {
 // and only as long as no text shifts. Otherwise each lookup returns a node of its own.
 type viewNode struct {
 	node
-	p Partition
+	p source.Partition
 	// isTopic is set in a topicViewNode. Then p is a wholeTopic, and the node must not select its text.
 	isTopic bool
 	name    string // the path in the mount
 	number  viewNumber
-	format  logstore.Format
-	only    logstore.Selection
+	format  format.Format
+	only    view.Selection
 	// deleted is set in an unreadNode. It is the number of offsets before only.From that were deleted before the group read them.
 	deleted int64
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
@@ -67,7 +68,7 @@ type lookedUpText struct {
 }
 
 // newView returns the node of a view with a path.
-func (m *Mount) newView(p Partition, k kind, name string, f logstore.Format, only logstore.Selection) *viewNode {
+func (m *Mount) newView(p source.Partition, k kind, name string, f format.Format, only view.Selection) *viewNode {
 	return &viewNode{node: node{m: m}, p: p, name: name, number: m.viewNumber(p, k, name), format: f, only: only}
 }
 
@@ -117,7 +118,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if err := n.m.refreshToRead(ctx, n.p); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
-	if r, ok := n.reader().(TextReader); ok {
+	if r, ok := n.reader().(source.TextReader); ok {
 		return n.opened(ctx, r.Again()), fuse.FOPEN_DIRECT_IO, 0
 	}
 	h, err := n.openFirst(ctx)
@@ -200,7 +201,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 	return reply{text, buf}, 0
 }
 
-func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf Buffer, err error) {
+func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf source.Buffer, err error) {
 	pages := kernel.Of(ctx).FillsPages && !h.n.lacksSize.Load()
 	read := func(ctx context.Context) (r reply, err error) {
 		if estimating, ok := h.r.(estimatingReader); ok && pages {

@@ -14,19 +14,19 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // slowReader is a text that takes some time to read, unless the context ends first.
 type slowReader struct{ takes time.Duration }
 
-func (r slowReader) ReadText(ctx context.Context, _ int64, size int) ([]byte, Buffer, error) {
+func (r slowReader) ReadText(ctx context.Context, _ int64, size int) ([]byte, source.Buffer, error) {
 	return make([]byte, size), nil, r.wait(ctx)
 }
 
 func (r slowReader) SizeContext(ctx context.Context) (int64, error) { return 10, r.wait(ctx) }
 
-func (r slowReader) Again() TextReader { return r }
+func (r slowReader) Again() source.TextReader { return r }
 
 func (slowReader) Close() {}
 
@@ -116,7 +116,7 @@ func (r stuckReader) SizeContext(context.Context) (int64, error) {
 func TestStatLeavesWaitForSchema(t *testing.T) {
 	signaled := make(chan struct{})
 	close(signaled)
-	n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}, format: logstore.FormatDecoded}
+	n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}, format: format.Decoded}
 	h := n.opened(t.Context(), stuckReader{found: t.Context().Done()})
 	ctx := &fuse.Context{Cancel: signaled, Caller: fuse.Caller{Pid: uint32(fixture.Terminated(t))}}
 	if errno := n.Getattr(ctx, h, &fuse.AttrOut{}); errno != syscall.EINTR {

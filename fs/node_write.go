@@ -11,14 +11,15 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/schema"
-	"klogfs/logstore"
+	"klogfs/internal/source"
+	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
 
 // newWriter returns a function that makes the Writer behind each open file of a kind. It encodes with the schemas of a
 // partition, and values with an ID unless that is zero.
-func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() Writer {
-	encoding := func(f logstore.Format) Writer {
+func (m *Mount) newWriter(k kind, to source.Target, p source.Partition, id schema.ID) func() source.Writer {
+	encoding := func(f format.Format) source.Writer {
 		w := to.NewLineWriter(f)
 		lines, isLines := w.(*produce.LineWriter)
 		if schemas, ok := m.opts.Schemas.(schemaEncoder); ok && isLines {
@@ -32,15 +33,15 @@ func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() W
 	}
 	switch k {
 	case kindWriteBlob:
-		return func() Writer { return to.NewValueWriter(nil) }
+		return func() source.Writer { return to.NewValueWriter(nil) }
 	case kindWriteJSONL:
-		return func() Writer { return encoding(logstore.FormatJSONL) }
+		return func() source.Writer { return encoding(format.JSONL) }
 	case kindWriteDecoded:
-		return func() Writer { return encoding(logstore.FormatDecoded) }
+		return func() source.Writer { return encoding(format.Decoded) }
 	case kindWriteTSV:
-		return func() Writer { return to.NewLineWriter(logstore.FormatTSV) }
+		return func() source.Writer { return to.NewLineWriter(format.TSV) }
 	default:
-		return func() Writer { return to.NewLineWriter(logstore.FormatValues) }
+		return func() source.Writer { return to.NewLineWriter(format.Values) }
 	}
 }
 
@@ -48,8 +49,8 @@ func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() W
 type writeNode struct {
 	node
 	path string
-	to   Target
-	open func() Writer
+	to   source.Target
+	open func() source.Writer
 	// id is the identity of the file. The file of a key can have several nodes: see versions.
 	id gofs.StableAttr
 	// guest is nil unless the node is for one user, who is shown as its owner.
@@ -57,7 +58,7 @@ type writeNode struct {
 }
 
 // enterWriter looks up a file that produces to a partition or topic.
-func (n *node) enterWriter(ctx context.Context, name string, to Target, open func() Writer, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
+func (n *node) enterWriter(ctx context.Context, name string, to source.Target, open func() source.Writer, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
 	w := &writeNode{node: node{m: n.m}, path: path.Join(n.Path(nil), name), to: to, open: open, id: id, guest: n.m.guestOf(ctx, id)}
 	w.attr(ctx, &out.Attr)
 	if n.m.info.Slow() || kernel.Of(ctx).IsRetry {
@@ -185,7 +186,7 @@ func (n *writeNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) 
 }
 
 // sync makes durable what was appended to a partition or topic.
-func (m *Mount) sync(ctx context.Context, to Target) syscall.Errno {
+func (m *Mount) sync(ctx context.Context, to source.Target) syscall.Errno {
 	if err := m.awaitClosed(ctx, writing.TopicOf(to)); err != nil {
 		return toErrno(err)
 	}

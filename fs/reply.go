@@ -1,12 +1,16 @@
 package fs
 
-import "github.com/hanwen/go-fuse/v2/fuse"
+import (
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/source"
+)
 
 // reply is the answer to a read. It is written directly from memory; go-fuse would otherwise move
 // it through a pipe.
 type reply struct {
 	b   []byte
-	buf Buffer // holds b; may be nil
+	buf source.Buffer // holds b; may be nil
 }
 
 var (
@@ -30,7 +34,7 @@ func (r reply) Done() {
 	release(r.buf)
 }
 
-func release(buf Buffer) {
+func release(buf source.Buffer) {
 	if buf != nil {
 		buf.Release()
 	}

@@ -10,13 +10,16 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partitioner"
+	"klogfs/logstore/view"
 )
 
-func offline(parts []Partition) []string {
+func offline(parts []source.Partition) []string {
 	names := []string{}
 	for _, p := range parts {
 		if p.Offline() != nil {
@@ -66,9 +69,9 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 	if err != nil {
 		return content{}, err
 	}
-	var parts []Partition
+	var parts []source.Partition
 	for _, number := range t.Partitions {
-		if p, err := m.store.Partition(ctx, logstore.TopicPartition{Topic: name, Partition: number}); err == nil { // else it was deleted just now
+		if p, err := m.store.Partition(ctx, naming.TopicPartition{Topic: name, Partition: number}); err == nil { // else it was deleted just now
 			_ = p.Refresh() // its status has the error
 			parts = append(parts, p)
 		}
@@ -98,7 +101,7 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 }
 
 // partitionStatus returns status.json of a partition.
-func (m *Mount) partitionStatus(ctx context.Context, p Partition) (content, error) {
+func (m *Mount) partitionStatus(ctx context.Context, p source.Partition) (content, error) {
 	m.awaitClosedBriefly(ctx, p.TopicPartition().Topic)
 	_ = p.Refresh() // the status has the error, too
 	st := tree.PartitionStatus{Status: p.Status(ctx), ExactSizes: m.exactSizes(ctx, p), Measuring: m.measuring.longWaits(p)}
@@ -117,12 +120,12 @@ func (m *Mount) partitionStatus(ctx context.Context, p Partition) (content, erro
 }
 
 // exactSizes returns which views of a partition have an exact size, or nil if the log can't be read.
-func (m *Mount) exactSizes(ctx context.Context, p Partition) map[string]bool {
+func (m *Mount) exactSizes(ctx context.Context, p source.Partition) map[string]bool {
 	exact := map[string]bool{}
-	for name, f := range map[string]logstore.Format{
-		nameValues: logstore.FormatValues, nameJSONL: logstore.FormatJSONL, nameTSV: logstore.FormatTSV, nameDecoded: logstore.FormatDecoded,
+	for name, f := range map[string]format.Format{
+		nameValues: format.Values, nameJSONL: format.JSONL, nameTSV: format.TSV, nameDecoded: format.Decoded,
 	} {
-		is, err := abandonable(ctx, m, p.Select(f, logstore.Everything()).IsExact) // saved sizes may wait for their schemas
+		is, err := abandonable(ctx, m, p.Select(f, view.Everything()).IsExact) // saved sizes may wait for their schemas
 		if err != nil {
 			return nil // the status has the reason
 		}

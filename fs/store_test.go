@@ -9,11 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
+	"klogfs/logstore/view"
 )
 
 // fakeStore is a writable store with one partition in memory. A call of any method that it
@@ -24,7 +26,7 @@ type fakeStore struct {
 	p *fakePartition
 }
 
-type lacking struct{ Store }
+type lacking struct{ source.Store }
 
 func newFakeStore(p *fakePartition, info source.Info) fakeStore {
 	return fakeStore{Mountable: &source.Mountable{Can: source.Abilities{Source: fakeSource{info: info}}}, p: p}
@@ -37,19 +39,19 @@ type fakeSource struct {
 
 func (s fakeSource) Info() source.Info { return s.info }
 
-func (s fakeStore) Name() string                           { return "fake" }
-func (s fakeStore) LogDirs() []string                      { return nil }
-func (s fakeStore) Writable() bool                         { return true }
-func (s fakeStore) ReadsCommitted() bool                   { return false }
-func (s fakeStore) SkipsCorrupt() bool                     { return false }
-func (s fakeStore) Partitions(context.Context) []Partition { return []Partition{s.p} }
-func (s fakeStore) Partition(context.Context, logstore.TopicPartition) (Partition, error) {
+func (s fakeStore) Name() string                                  { return "fake" }
+func (s fakeStore) LogDirs() []string                             { return nil }
+func (s fakeStore) Writable() bool                                { return true }
+func (s fakeStore) ReadsCommitted() bool                          { return false }
+func (s fakeStore) SkipsCorrupt() bool                            { return false }
+func (s fakeStore) Partitions(context.Context) []source.Partition { return []source.Partition{s.p} }
+func (s fakeStore) Partition(context.Context, naming.TopicPartition) (source.Partition, error) {
 	return s.p, nil
 }
 
 // fakePartition keeps its records in memory.
 type fakePartition struct {
-	Partition
+	source.Partition
 	mu      sync.Mutex
 	records []string
 }
@@ -63,31 +65,31 @@ func (p *fakePartition) Offline() error     { return nil }
 func (p *fakePartition) Sync() error        { return nil }
 func (p *fakePartition) ModTime() time.Time { return time.Unix(1, 0) }
 
-func (p *fakePartition) TopicPartition() logstore.TopicPartition {
-	return logstore.TopicPartition{Topic: "t"}
+func (p *fakePartition) TopicPartition() naming.TopicPartition {
+	return naming.TopicPartition{Topic: "t"}
 }
 func (p *fakePartition) AwaitReady(context.Context) error        { return nil }
 func (p *fakePartition) AwaitTransactions(context.Context) error { return nil }
 
-func (p *fakePartition) Locate(_ context.Context, offset int64) (Record, error) {
+func (p *fakePartition) Locate(_ context.Context, offset int64) (source.Record, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if offset >= int64(len(p.records)) {
-		return nil, logstore.ErrNoRecord
+		return nil, layout.ErrNoRecord
 	}
 	return fakeRecord{value: p.records[offset], offset: offset}, nil
 }
 
-func (p *fakePartition) Select(logstore.Format, logstore.Selection) Text { return fakeText{p} }
+func (p *fakePartition) Select(format.Format, view.Selection) source.Text { return fakeText{p} }
 
-func (p *fakePartition) Formatter(f logstore.Format) format.Formatter {
+func (p *fakePartition) Formatter(f format.Format) format.Formatter {
 	return format.Formatter{Format: f}
 }
 
-func (p *fakePartition) NewLineWriter(logstore.Format) Writer { return fakeWriter{p} }
+func (p *fakePartition) NewLineWriter(format.Format) source.Writer { return fakeWriter{p} }
 
 type fakeRecord struct {
-	Record
+	source.Record
 	value  string
 	offset int64
 }
@@ -109,8 +111,8 @@ func (t fakeText) text() string {
 	return strings.Join(append(t.p.records[:len(t.p.records):len(t.p.records)], ""), "\n")
 }
 
-func (t fakeText) Open() TextReader                           { return t }
-func (t fakeText) Again() TextReader                          { return t }
+func (t fakeText) Open() source.TextReader                    { return t }
+func (t fakeText) Again() source.TextReader                   { return t }
 func (t fakeText) Close()                                     {}
 func (t fakeText) SizeContext(context.Context) (int64, error) { return int64(len(t.text())), nil }
 
@@ -120,7 +122,7 @@ func (t fakeText) Announce(context.Context) (int64, bool, error) {
 
 func (t fakeText) IsExact(context.Context) (bool, error) { return true, nil }
 
-func (t fakeText) ReadText(_ context.Context, pos int64, size int) ([]byte, Buffer, error) {
+func (t fakeText) ReadText(_ context.Context, pos int64, size int) ([]byte, source.Buffer, error) {
 	return slice([]byte(t.text()), make([]byte, size), pos).b, nil, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 )
 
@@ -27,7 +28,7 @@ func (t *traffic) of(id uint32) *readCount {
 }
 
 // countText counts a part of a view, which has a line for each record. The text of a topic doesn't tell the partitions.
-func (t *traffic) countText(p Partition, text []byte) {
+func (t *traffic) countText(p source.Partition, text []byte) {
 	if _, isTopic := p.(wholeTopic); isTopic {
 		return
 	}
@@ -38,7 +39,7 @@ func (t *traffic) countText(p Partition, text []byte) {
 }
 
 // countRecord counts a file with a single record.
-func (t *traffic) countRecord(p Partition, size int64) {
+func (t *traffic) countRecord(p source.Partition, size int64) {
 	if c := t.of(p.ID()); c != nil {
 		c.records.Add(1)
 		c.bytes.Add(size)

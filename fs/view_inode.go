@@ -24,7 +24,7 @@ type viewNumber struct {
 }
 
 // viewNumber returns the number of the view with a path.
-func (m *Mount) viewNumber(p Partition, k kind, name string) viewNumber {
+func (m *Mount) viewNumber(p source.Partition, k kind, name string) viewNumber {
 	identity := fmt.Sprint(p.ID())
 	if p, ok := p.(source.IdentifiedPartition); ok {
 		identity = p.Identity()

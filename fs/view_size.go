@@ -40,7 +40,7 @@ func (n *viewNode) announce(request context.Context) (announced, error) {
 		return announced{}, err
 	}
 	return awaitText(request, n, func(ctx context.Context) (size announced, err error) {
-		if r, ok := n.reader().(TextReader); ok {
+		if r, ok := n.reader().(source.TextReader); ok {
 			size.bytes, err = r.SizeContext(ctx)
 			size.exact = true
 			if r, ok := r.(source.EstimatingReader); ok {

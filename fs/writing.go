@@ -10,7 +10,7 @@ import (
 
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 // newWriting returns the open files of a new mount.
@@ -67,7 +67,7 @@ func (w forWriting) HasSubject(request context.Context, topic, subject string) (
 		return false, nil
 	}
 	return abandonable(request, w.m, func(context.Context) (bool, error) {
-		latest, err := schemas.Latest(subject, logstore.TopicPartition{Topic: topic})
+		latest, err := schemas.Latest(subject, naming.TopicPartition{Topic: topic})
 		return latest.ID != 0, err
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 	"weak"
 
-	"klogfs/logstore"
 	"klogfs/logstore/record"
 )
 
@@ -30,7 +29,7 @@ const xattrPrefix = "user.klogfs."
 
 // recordXattrs returns the extended attributes of a record: everything except its value. Keys and
 // header values that exceed the kernel's limits are omitted. The files .json and .key have them.
-func recordXattrs(r *logstore.Record) []xattr {
+func recordXattrs(r *record.Record) []xattr {
 	var all []xattr
 	room := maxXattrBytes
 	add := func(name string, value []byte) {
@@ -63,7 +62,7 @@ func recordXattrs(r *logstore.Record) []xattr {
 func headerXattr(i int) string { return "header." + strconv.Itoa(i) }
 
 // nullParts lists the parts of a record that are null, not empty: key, value, header.<i>.
-func nullParts(r *logstore.Record) string {
+func nullParts(r *record.Record) string {
 	var names []string
 	if r.Key == nil {
 		names = append(names, "key")
@@ -88,7 +87,7 @@ func (n *recordNode) xattrs(ctx context.Context) ([]xattr, syscall.Errno) {
 		return all, 0
 	}
 	found, err := n.record(ctx)
-	var r *logstore.Record
+	var r *record.Record
 	if err == nil {
 		r, err = found.ReadRecord(ctx)
 	}

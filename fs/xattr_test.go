@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/logstore"
+	"klogfs/logstore/record"
 )
 
 // TestXattrsStayWithinBounds checks that attributes respect the kernel's limits. Otherwise, copying the file would fail. A
 // value may have 64 KiB, and so may all names together. Attributes beyond that are missing; offset/<n>.json has their content.
 func TestXattrsStayWithinBounds(t *testing.T) {
-	r := &logstore.Record{Key: make([]byte, maxXattrBytes+1), Value: []byte("v")}
+	r := &record.Record{Key: make([]byte, maxXattrBytes+1), Value: []byte("v")}
 	for range 5000 {
 		r.Headers = append(r.Headers, batch.RecordHeader{Key: []byte(strings.Repeat("n", 300)), Value: []byte("x")})
 	}

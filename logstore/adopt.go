@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/inventory"
@@ -39,7 +40,7 @@ func (s *Store) recordAdopted() error {
 	}
 	a := adoption{given: s.opts.Config, doubts: s.doubts, stopped: s.brokerStop()}
 	contents := inventory.Contents{Replicas: replicasOf(broker.catalog.all())}
-	if p := broker.catalog.partition(layout.TopicPartition{Topic: layout.MetadataTopic}); p != nil && inventory.IsCurrentMetadata(p.log) {
+	if p := broker.catalog.partition(naming.TopicPartition{Topic: layout.MetadataTopic}); p != nil && inventory.IsCurrentMetadata(p.log) {
 		contents.Cluster, a.dynamic, a.damage = readMetadata(p.log)
 	}
 	for name, t := range inventory.Take(contents).Topics {

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -257,7 +258,7 @@ func TestAdoptRealSettings(t *testing.T) {
 	s := teststore.Open(t, dir, logstore.Options{Adopt: true, Config: config.Server{"log.cleanup.policy": "delete"}})
 	for _, want := range [][3]string{
 		{"compacted", "cleanup.policy", "compact"},
-		{layout.GroupsTopic, "cleanup.policy", "compact"},
+		{naming.GroupsTopic, "cleanup.policy", "compact"},
 		{"append-time", "message.timestamp.type", "LogAppendTime"},
 		{layout.MetadataTopic, "retention.ms", "-1"},
 	} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
@@ -166,7 +167,7 @@ func openBucketState(t *testing.T, d disk.FS, hasWriter bool) *logstore.Store {
 
 func firstPartition(t *testing.T, s *logstore.Store) *logstore.Partition {
 	t.Helper()
-	p, err := s.Partition(logstore.TopicPartition{Topic: "t"})
+	p, err := s.Partition(naming.TopicPartition{Topic: "t"})
 	orFail(t, err)
 	return p
 }

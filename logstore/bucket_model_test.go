@@ -175,7 +175,7 @@ func listRecords(t *testing.T, p *logstore.Partition) (all []string) {
 		line := fmt.Sprint(r.Offset, string(r.Value))
 		if r.Offset%16 == 0 {
 			l, err := p.OffsetForTime(r.Timestamp)
-			if !errors.Is(err, logstore.ErrNoRecord) {
+			if !errors.Is(err, layout.ErrNoRecord) {
 				orFail(t, err)
 			}
 			line += fmt.Sprint(" ", l.Offset)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"klogfs/internal/base/callback"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -131,7 +132,7 @@ func (c *catalog) describe(name string) (t Topic, ok bool) {
 }
 
 // partition returns a partition, or nil.
-func (c *catalog) partition(tp layout.TopicPartition) *Partition {
+func (c *catalog) partition(tp naming.TopicPartition) *Partition {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.partitions[tp.Topic][tp.Partition]

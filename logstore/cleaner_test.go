@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -46,7 +47,7 @@ func TestCleanedGroupsAndKeys(t *testing.T) {
 	p := teststore.NewTopic(t, s, "t", teststore.Compacted())
 	for i := range 50 {
 		teststore.Put(t, p, fmt.Sprint("k", i%3), fmt.Sprint("v", i))
-		if err := s.CommitOffsets("g", map[layout.TopicPartition]int64{p.TopicPartition(): int64(i)}); err != nil {
+		if err := s.CommitOffsets("g", map[naming.TopicPartition]int64{p.TopicPartition(): int64(i)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -75,7 +76,7 @@ func TestCleanedGroupsAndKeys(t *testing.T) {
 	}
 	check("before")
 	teststore.Roll(t, p)
-	teststore.Roll(t, teststore.Partition(t, s, layout.GroupsTopic+"-0"))
+	teststore.Roll(t, teststore.Partition(t, s, naming.GroupsTopic+"-0"))
 	pass, err := s.CompactTopics(t.Context(), teststore.AllTopics)
 	if err != nil || pass.Partitions != 2 || pass.KeptRecords != 4 || pass.ReadRecords != 100 {
 		t.Errorf("%+v, %v", pass, err)

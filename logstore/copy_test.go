@@ -14,6 +14,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
 
@@ -64,14 +65,14 @@ func TestCopyWaitsForRecords(t *testing.T) {
 	keyed := teststore.Partition(t, s, "keyed-0")
 	teststore.Commit(t, s, "g", "old-0", 1)
 	noErrors(t, keyed.Files().EndTransaction(7, 0, batch.ControlAbort), s.GrowTopic("old", 2), s.AlterTopic("old", nil))
-	if _, err := keyed.Append(logstore.ProducerRecord{Timestamp: -1}); err == nil {
+	if _, err := keyed.Append(format.ProducerRecord{Timestamp: -1}); err == nil {
 		t.Fatal("a record without a key was appended")
 	}
 	checkWaiting(t, s, allWaiting)
 	awaitCompaction := func(p *logstore.Partition) {
 		fixture.Eventually(t, func() bool {
 			_, err := p.Locate(0)
-			return errors.Is(err, logstore.ErrNoRecord)
+			return errors.Is(err, layout.ErrNoRecord)
 		})
 	}
 	for _, name := range []string{"new", "newer"} { // after the second, a whole round has ended

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -79,7 +80,7 @@ func (s *Store) announce(name string, record layout.Topic, n int32) error {
 func (s *Store) clearNames(topic string, from, to int32) error {
 	var incomplete []string
 	for i := from; i < to; i++ {
-		tp := layout.TopicPartition{Topic: topic, Partition: i}
+		tp := naming.TopicPartition{Topic: topic, Partition: i}
 		for _, d := range s.dirs {
 			dir := filepath.Join(d.Path, tp.String())
 			files, err := s.opts.Disk.List(dir)
@@ -112,7 +113,7 @@ func (s *Store) forgetFormer(topic string, from, to int32) (err error) {
 	for _, d := range s.dirs {
 		outdated, cleaned := false, false
 		for i := from; i < to; i++ {
-			tp := layout.TopicPartition{Topic: topic, Partition: i}
+			tp := naming.TopicPartition{Topic: topic, Partition: i}
 			outdated, cleaned = outdated || d.MayContain(tp), cleaned || d.CleanedOnDisk(tp)
 		}
 		if err == nil && outdated {
@@ -136,7 +137,7 @@ func (s *Store) createPartitions(topic string, from, to int32, record layout.Top
 	for i := from; i < to; i++ {
 		d := slices.MinFunc(s.dirs, func(a, b *logdir.Dir) int { return used[a] - used[b] })
 		used[d]++
-		created = append(created, newPartition(s, layout.TopicPartition{Topic: topic, Partition: i}, d))
+		created = append(created, newPartition(s, naming.TopicPartition{Topic: topic, Partition: i}, d))
 	}
 	s.configure(record.Config, created...)
 	for _, p := range created {

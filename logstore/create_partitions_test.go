@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
@@ -100,7 +101,7 @@ func TestTooManyPartitions(t *testing.T) {
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: memdisk.New()})
 	teststore.NewTopic(t, s, "t", nil)
 	for _, err := range []error{s.CreateTopic("u", 100_001, nil), s.GrowTopic("t", 100_001), s.GrowTopic("t", 1<<31-1)} {
-		if !errors.Is(err, logstore.ErrInvalidConfig) {
+		if !errors.Is(err, config.ErrInvalidConfig) {
 			t.Errorf("got %v", err)
 		}
 	}

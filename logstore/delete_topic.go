@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -58,7 +59,7 @@ func (s *Store) deleteTopic(name, aside string) (id string, err error) {
 // DeletePartition deletes the last partition of a topic. If it is the only one, it deletes the topic.
 // It returns ErrPartitionOrder for any other partition, ErrInvalidConfig for __consumer_offsets and __transaction_state,
 // or an error like DeleteTopic.
-func (s *Store) DeletePartition(tp layout.TopicPartition) error {
+func (s *Store) DeletePartition(tp naming.TopicPartition) error {
 	s.numbering.Lock()
 	defer s.numbering.Unlock()
 	topic, _ := s.catalog.topic(tp.Topic)
@@ -70,7 +71,7 @@ func (s *Store) DeletePartition(tp layout.TopicPartition) error {
 	return err
 }
 
-func (s *Store) deletePartition(tp layout.TopicPartition) error {
+func (s *Store) deletePartition(tp naming.TopicPartition) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	if err := s.checkWritable(); err != nil {
@@ -119,7 +120,7 @@ func (s *Store) deletePartitions(name string, from int32, aside string) error {
 	if from == 0 {
 		s.log.Info("topic deleted", slog.String("topic", name))
 	} else {
-		s.log.Info("partition deleted", slog.String("partition", layout.TopicPartition{Topic: name, Partition: from}.String()))
+		s.log.Info("partition deleted", slog.String("partition", naming.TopicPartition{Topic: name, Partition: from}.String()))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
@@ -160,10 +161,10 @@ func TestRecoveryPointsOfCopy(t *testing.T) {
 // would delete committed offsets.
 func TestOffsetsTopicByHand(t *testing.T) {
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: memdisk.New(), ByHand: true})
-	if err := s.CreateTopic(layout.GroupsTopic, 0, map[string]string{"segment.bytes": "5000"}); err != nil {
+	if err := s.CreateTopic(naming.GroupsTopic, 0, map[string]string{"segment.bytes": "5000"}); err != nil {
 		t.Fatal(err)
 	}
-	topic, err := s.Topic(layout.GroupsTopic)
+	topic, err := s.Topic(naming.GroupsTopic)
 	if err != nil || len(topic.Partitions) != 50 || topic.Config["cleanup.policy"] != "compact" || topic.Config["segment.bytes"] != "5000" {
 		t.Errorf("%d partitions, %v, %v", len(topic.Partitions), topic.Config, err)
 	}

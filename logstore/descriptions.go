@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -59,7 +60,7 @@ func (s *Store) refreshAssignments() {
 // openMetadata opens the longest metadata log. That of an adopted store is outdated.
 func (s *Store) openMetadata() {
 	d := &s.descriptions
-	tp := layout.TopicPartition{Topic: layout.MetadataTopic}
+	tp := naming.TopicPartition{Topic: layout.MetadataTopic}
 	for _, dir := range s.dirs {
 		if dir.Marked() {
 			continue

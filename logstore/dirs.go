@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -38,7 +39,7 @@ func (s *Store) findDirs(paths []string) error {
 			return err
 		}
 		if kind == logdir.Empty && s.opts.MustExist {
-			return fmt.Errorf("%s is %w: it is missing or empty", location.Show(path), ErrNotLogDir)
+			return fmt.Errorf("%s is %w: it is missing or empty", location.Show(path), logdir.ErrNotLogDir)
 		}
 		d := logdir.New(s.opts.Disk, s.log, path)
 		d.New, d.Foreign, d.Mirror = kind == logdir.Empty, kind == logdir.Foreign, kind == logdir.Mirror || s.mirror != nil
@@ -127,7 +128,7 @@ func (s *Store) forgetDeletedOffsets() {
 	topics := s.catalog.records()
 	for _, d := range s.dirs {
 		if d.Marked() {
-			d.ForgetUnknown(func(tp layout.TopicPartition) bool {
+			d.ForgetUnknown(func(tp naming.TopicPartition) bool {
 				topic := topics[tp.Topic]
 				return tp.Partition < topic.Partitions && !topic.Deleting
 			})
@@ -207,7 +208,7 @@ func (s *Store) missingDir() error {
 	for name, record := range s.catalog.records() {
 		for i, id := range record.Dirs {
 			given := slices.ContainsFunc(s.dirs, func(d *logdir.Dir) bool { return d.ID == id })
-			if tp := (layout.TopicPartition{Topic: name, Partition: int32(i)}); !given && s.catalog.partition(tp) == nil && s.shows(name) {
+			if tp := (naming.TopicPartition{Topic: name, Partition: int32(i)}); !given && s.catalog.partition(tp) == nil && s.shows(name) {
 				return fmt.Errorf("%s is in a log directory that was not given (directory.id %s): give all of the store's log directories, and check that their disks are mounted: %w",
 					tp, id, ErrMissingDir)
 			}

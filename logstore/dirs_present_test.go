@@ -17,7 +17,9 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // A directory with nothing but partitions is gone if an empty one has replaced it, but not if its last partition was deleted.
@@ -43,7 +45,7 @@ func TestNoRecordsForDirThatIsGone(t *testing.T) {
 		teststore.Produce(t, p, "a")
 		noErrors(t, d.Rename("/logs", "/away"), d.Mkdir("/logs"))
 		<-time.After(2 * time.Second)
-		if _, err := p.Append(logstore.ProducerRecord{Timestamp: -1}); !errors.Is(err, logstore.ErrOffline) {
+		if _, err := p.Append(format.ProducerRecord{Timestamp: -1}); !errors.Is(err, partition.ErrOffline) {
 			t.Errorf("an append returned %v", err)
 		}
 		noErrors(t, d.Remove("/logs"), d.Rename("/away", "/logs"))

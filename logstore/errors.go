@@ -1,20 +1,11 @@
 package logstore
 
-import (
-	"errors"
+import "errors"
 
-	"klogfs/logstore/disk"
-	"klogfs/logstore/logdir"
-)
-
-// Errors of Open.
+// Errors of Open, besides disk.ErrLocked and logdir.ErrNotLogDir.
 var (
-	// ErrLocked is returned if another process, klogfs or a broker, writes to a log directory.
-	ErrLocked = disk.ErrLocked
 	// ErrMissingDir is returned if a store is opened without one of its log directories.
 	ErrMissingDir = errors.New("log directory is missing")
-	// ErrNotLogDir is returned for a directory that is neither empty nor a log directory.
-	ErrNotLogDir = logdir.ErrNotLogDir
 	// ErrNotMirror is returned by OpenMirror for a log directory that contains anything else.
 	ErrNotMirror = errors.New("not a mirror of this cluster")
 	// ErrCacheDir is returned if Options.CacheDir can't be created or written.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -29,14 +30,14 @@ func (d *listCounter) ListDirs(name string) ([]disk.Info, error) {
 // TestKnownPartitionNeedsNoList checks that a broker's new checkpoint applies to a partition without a list of all
 // others, and that the deletion of the partition is still noticed.
 func TestKnownPartitionNeedsNoList(t *testing.T) {
-	dir, d, tp := testbatch.Broker(t, map[int64][]byte{0: testbatch.Log(t, 0, 5, "a")}), &listCounter{}, layout.TopicPartition{Topic: "p"}
+	dir, d, tp := testbatch.Broker(t, map[int64][]byte{0: testbatch.Log(t, 0, 5, "a")}), &listCounter{}, naming.TopicPartition{Topic: "p"}
 	if err := layout.WritePartitionMetadata(d, filepath.Join(dir, "p-0"), layout.NewUUID()); err != nil {
 		t.Fatal(err)
 	}
 	s := teststore.Open(t, dir, logstore.Options{Disk: d, ByHand: true})
 	teststore.Partition(t, s, "p-0")
 	d.lists.Store(0)
-	starts := layout.AppendOffsets(nil, map[layout.TopicPartition]int64{tp: 3})
+	starts := layout.AppendOffsets(nil, map[naming.TopicPartition]int64{tp: 3})
 	if err := layout.ReplaceFile(d, filepath.Join(dir, layout.LogStartFile), starts); err != nil {
 		t.Fatal(err)
 	}

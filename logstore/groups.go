@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/groups"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -13,7 +13,7 @@ func newGroups(s *Store) *groups.Groups {
 	return groups.New(groups.Env{
 		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.ensureTopic, CheckMissing: s.checkMissingCommits,
 		Writable: func() bool { return s.Writable() && s.mirror == nil }, // only the cluster changes the commits in a mirror
-		Partition: func(tp layout.TopicPartition) (*partition.Log, error) {
+		Partition: func(tp naming.TopicPartition) (*partition.Log, error) {
 			p, err := s.Partition(tp)
 			if err != nil {
 				return nil, err
@@ -35,7 +35,7 @@ func (s *Store) checkMissingCommits(group string) error {
 	if s.Writable() || s.opts.AcceptLoss {
 		return nil
 	}
-	all, err := s.Holdings(context.Background(), layout.GroupsTopic)
+	all, err := s.Holdings(context.Background(), naming.GroupsTopic)
 	if err != nil {
 		return err
 	}
@@ -54,13 +54,13 @@ func (s *Store) Groups() ([]string, error) { return s.groups.List() }
 
 // Group returns the offsets that a consumer group has committed. It returns ErrUnknownGroup if there
 // are none, and groups.ErrMissingCommits if they may be on another disk.
-func (s *Store) Group(name string) (map[layout.TopicPartition]groups.Committed, error) {
+func (s *Store) Group(name string) (map[naming.TopicPartition]groups.Committed, error) {
 	return s.groups.Get(name)
 }
 
 // GroupOffsets returns the offsets that all consumer groups have committed, by group. If some commits can't be
 // read, it returns an error and the others.
-func (s *Store) GroupOffsets() (map[string]map[layout.TopicPartition]int64, error) {
+func (s *Store) GroupOffsets() (map[string]map[naming.TopicPartition]int64, error) {
 	return s.groups.Offsets()
 }
 
@@ -69,20 +69,20 @@ func (s *Store) GroupLags() []groups.Lag { return s.groups.Lags() }
 
 // GroupPosition returns the position of a consumer group in a partition. If the group has committed
 // nothing, it is the log start offset.
-func (s *Store) GroupPosition(group string, tp layout.TopicPartition) (groups.Position, error) {
+func (s *Store) GroupPosition(group string, tp naming.TopicPartition) (groups.Position, error) {
 	return s.groups.Position(group, tp)
 }
 
 // CommitOffsets commits the next offset that a consumer group will read, for each of some
 // partitions. With an error, none is committed. The first commit creates the group. CommitOffsets
 // returns ErrInvalidGroup, ErrUnknownTopic, ErrOffsetOutOfRange or an error of Partition.Append.
-func (s *Store) CommitOffsets(group string, offsets map[layout.TopicPartition]int64) error {
+func (s *Store) CommitOffsets(group string, offsets map[naming.TopicPartition]int64) error {
 	return s.groups.Commit(group, offsets)
 }
 
 // RecordCommits is like CommitOffsets, but stores commits as a broker does: with their leader epochs and metadata, and also
 // for offsets that the logs don't have. It refuses new offsets once those of all groups take 256 MiB of memory.
-func (s *Store) RecordCommits(group string, commits map[layout.TopicPartition]groups.Committed) error {
+func (s *Store) RecordCommits(group string, commits map[naming.TopicPartition]groups.Committed) error {
 	return s.groups.Record(group, commits)
 }
 
@@ -92,7 +92,7 @@ func (s *Store) GroupCoordinator() *groups.Groups { return s.groups }
 // DeleteOffsets deletes the offsets that a consumer group has committed for some partitions, or for
 // all if none is given. If there is no offset for one of them, it returns ErrUnknownGroup and
 // deletes nothing.
-func (s *Store) DeleteOffsets(group string, partitions ...layout.TopicPartition) error {
+func (s *Store) DeleteOffsets(group string, partitions ...naming.TopicPartition) error {
 	return s.groups.Delete(group, partitions...)
 }
 

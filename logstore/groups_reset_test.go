@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -21,12 +22,13 @@ import (
 	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
 
 var (
 	oneOffsetsLog = config.Server{config.OffsetsPartitions: "1"}
-	lostLog       = layout.TopicPartition{Topic: "t", Partition: 0}
+	lostLog       = naming.TopicPartition{Topic: "t", Partition: 0}
 )
 
 // afterLoss returns a store whose log t-0 had 6 records, and has only 2 after a power failure. The commits that commit
@@ -71,7 +73,7 @@ func checkOffsets(t *testing.T, s *logstore.Store, want string) {
 func TestResetBeforeFirstWrite(t *testing.T) {
 	for name, write := range map[string]func(*logstore.Partition) error{
 		"records": func(p *logstore.Partition) error {
-			_, err := p.Append(logstore.ProducerRecord{Timestamp: -1, Value: []byte("new")})
+			_, err := p.Append(format.ProducerRecord{Timestamp: -1, Value: []byte("new")})
 			return err
 		},
 		"markers": func(p *logstore.Partition) error { return p.Files().EndTransaction(7, 0, batch.ControlAbort) },
@@ -95,14 +97,14 @@ func TestResetBeforeFirstWrite(t *testing.T) {
 // TestFirstWriteAwaitsCommits: while __consumer_offsets is being recovered, logs can be read, and their first write waits.
 func TestFirstWriteAwaitsCommits(t *testing.T) {
 	dir := afterLoss(t, func(s *logstore.Store) { teststore.Commit(t, s, "g", "t-0", 3) })
-	s, finish := openSlowly(t, dir, layout.GroupsTopic)
+	s, finish := openSlowly(t, dir, naming.GroupsTopic)
 	p := teststore.Partition(t, s, "t-0")
 	written := make(chan error)
 	go func() {
 		_, err := produce.NewLineWriter(p, format.Values).Write([]byte("1\n2\n3\n"))
 		written <- err
 	}()
-	if got := teststore.Text(t, p, logstore.FormatValues); got != "a\nb\n" {
+	if got := teststore.Text(t, p, format.Values); got != "a\nb\n" {
 		t.Errorf("the log has %q", got)
 	}
 	finish()
@@ -130,7 +132,7 @@ func TestResetInTransaction(t *testing.T) {
 				if c.before > 0 {
 					teststore.Commit(t, s, "g", "t-0", c.before)
 				}
-				if err := s.GroupCoordinator().RecordInTransaction(producer, 3, "g", map[layout.TopicPartition]groups.Committed{lostLog: {Offset: c.pending}}); err != nil {
+				if err := s.GroupCoordinator().RecordInTransaction(producer, 3, "g", map[naming.TopicPartition]groups.Committed{lostLog: {Offset: c.pending}}); err != nil {
 					t.Fatal(err)
 				}
 				if c.after > 0 {
@@ -141,7 +143,7 @@ func TestResetInTransaction(t *testing.T) {
 			teststore.Produce(t, teststore.Partition(t, s, "t-0"), "1", "2", "3", "4", "5")
 			for kind, want := range map[batch.ControlType]string{batch.ControlCommit: c.committed, batch.ControlAbort: c.aborted} {
 				s := teststore.Open(t, fixture.Copy(t, dir), logstore.Options{})
-				if err := teststore.Partition(t, s, layout.GroupsTopic+"-0").Files().EndTransaction(producer, 3, kind); err != nil {
+				if err := teststore.Partition(t, s, naming.GroupsTopic+"-0").Files().EndTransaction(producer, 3, kind); err != nil {
 					t.Fatal(err)
 				}
 				checkOffsets(t, s, want)
@@ -155,11 +157,11 @@ func TestResetInterrupted(t *testing.T) {
 	const producer = 7
 	dir := afterLoss(t, func(s *logstore.Store) {
 		teststore.Commit(t, s, "g", "t-0", 6)
-		if err := s.GroupCoordinator().RecordInTransaction(producer, 3, "g", map[layout.TopicPartition]groups.Committed{lostLog: {Offset: 1}}); err != nil {
+		if err := s.GroupCoordinator().RecordInTransaction(producer, 3, "g", map[naming.TopicPartition]groups.Committed{lostLog: {Offset: 1}}); err != nil {
 			t.Fatal(err)
 		}
 	})
-	commits := filepath.Join(layout.GroupsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog))
+	commits := filepath.Join(naming.GroupsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog))
 	before, err := os.ReadFile(filepath.Join(dir, commits))
 	if err != nil {
 		t.Fatal(err)
@@ -177,7 +179,7 @@ func TestResetInterrupted(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := teststore.Open(t, crashed, logstore.Options{})
-		if err := teststore.Partition(t, s, layout.GroupsTopic+"-0").Files().EndTransaction(producer, 3, batch.ControlCommit); err != nil {
+		if err := teststore.Partition(t, s, naming.GroupsTopic+"-0").Files().EndTransaction(producer, 3, batch.ControlCommit); err != nil {
 			t.Fatal(err)
 		}
 		checkOffsets(t, s, "g t-0 1")
@@ -191,7 +193,7 @@ func commitPastEnd(t *testing.T) *memdisk.Disk {
 	s := teststore.Open(t, "/logs", logstore.Options{Config: oneOffsetsLog, Disk: d})
 	teststore.NewTopic(t, s, "t", nil)
 	teststore.NewTopic(t, s, "other", nil)
-	if err := errors.Join(s.RecordCommits("g", map[layout.TopicPartition]groups.Committed{lostLog: {Offset: 3}}), s.SyncOffsets("g")); err != nil {
+	if err := errors.Join(s.RecordCommits("g", map[naming.TopicPartition]groups.Committed{lostLog: {Offset: 3}}), s.SyncOffsets("g")); err != nil {
 		t.Fatal(err)
 	}
 	return d.Kill()
@@ -201,14 +203,14 @@ func commitPastEnd(t *testing.T) *memdisk.Disk {
 func TestResetFails(t *testing.T) {
 	d := commitPastEnd(t)
 	d.Fail(func(op memdisk.Op) error {
-		if op.Name == "WriteAt" && strings.Contains(op.Path, layout.GroupsTopic) {
+		if op.Name == "WriteAt" && strings.Contains(op.Path, naming.GroupsTopic) {
 			return syscall.ENOSPC
 		}
 		return nil
 	})
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: d})
 	p := teststore.Partition(t, s, "t-0")
-	if _, err := p.Append(logstore.ProducerRecord{Timestamp: -1}); !errors.Is(err, syscall.ENOSPC) {
+	if _, err := p.Append(format.ProducerRecord{Timestamp: -1}); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("a write before the reset: %v", err)
 	}
 	teststore.Produce(t, teststore.Partition(t, s, "other-0"), "x")
@@ -222,7 +224,7 @@ func TestResetFails(t *testing.T) {
 func TestResetOfKilledStart(t *testing.T) {
 	d := commitPastEnd(t)
 	d.Fail(func(op memdisk.Op) error {
-		if op.Name == "Sync" && strings.Contains(op.Path, layout.GroupsTopic) && strings.HasSuffix(op.Path, layout.SuffixLog) {
+		if op.Name == "Sync" && strings.Contains(op.Path, naming.GroupsTopic) && strings.HasSuffix(op.Path, layout.SuffixLog) {
 			return memdisk.ErrStopped
 		}
 		return nil
@@ -247,7 +249,7 @@ func TestResetOfKilledStart(t *testing.T) {
 type closedCommits struct{ disk.OS }
 
 func (d closedCommits) List(name string) ([]disk.Info, error) {
-	if strings.Contains(name, layout.GroupsTopic) {
+	if strings.Contains(name, naming.GroupsTopic) {
 		return nil, fs.ErrPermission
 	}
 	return d.OS.List(name)
@@ -261,14 +263,14 @@ func TestCommitsUnreadable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = teststore.Partition(t, s, "t-0").Append(logstore.ProducerRecord{Timestamp: -1})
-	if !errors.Is(err, logstore.ErrOffline) || !strings.Contains(err.Error(), "move the partition's directory") {
+	_, err = teststore.Partition(t, s, "t-0").Append(format.ProducerRecord{Timestamp: -1})
+	if !errors.Is(err, partition.ErrOffline) || !strings.Contains(err.Error(), "move the partition's directory") {
 		t.Errorf("a write: %v", err)
 	}
-	if err := s.Close(); !errors.Is(err, logstore.ErrOffline) {
+	if err := s.Close(); !errors.Is(err, partition.ErrOffline) {
 		t.Errorf("close: %v", err)
 	}
-	if err := os.Rename(filepath.Join(dir, layout.GroupsTopic+"-0"), filepath.Join(t.TempDir(), "aside")); err != nil {
+	if err := os.Rename(filepath.Join(dir, naming.GroupsTopic+"-0"), filepath.Join(t.TempDir(), "aside")); err != nil {
 		t.Fatal(err)
 	}
 	teststore.Produce(t, teststore.Partition(t, teststore.Open(t, dir, logstore.Options{}), "t-0"), "x")

@@ -12,12 +12,14 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -35,10 +37,10 @@ func TestCommitsOfDeletedTopic(t *testing.T) {
 		teststore.Commit(t, s, "g", topic+"-0", 1)
 		teststore.Commit(t, s, "g", topic+"-1", 0)
 	}
-	if err := s.DeletePartition(layout.TopicPartition{Topic: "a", Partition: 1}); err != nil {
+	if err := s.DeletePartition(naming.TopicPartition{Topic: "a", Partition: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}); err != nil {
+	if err := s.AddPartition(naming.TopicPartition{Topic: "a", Partition: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := teststore.Committed(t, s), "g a-0 1, g b-0 1, g b-1 0"; got != want {
@@ -48,7 +50,7 @@ func TestCommitsOfDeletedTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.Fail(func(op memdisk.Op) error {
-		if op.Name == "WriteAt" && strings.Contains(op.Path, layout.GroupsTopic) {
+		if op.Name == "WriteAt" && strings.Contains(op.Path, naming.GroupsTopic) {
 			return syscall.ENOSPC // so the commits stay, as after a crash
 		}
 		return nil
@@ -78,14 +80,14 @@ func TestDeleteDuringStart(t *testing.T) {
 	}
 	gate := make(chan struct{})
 	open := sync.OnceFunc(func() { close(gate) })
-	s = teststore.Open(t, dir, logstore.Options{Config: teststore.FewOffsets, Background: true, Disk: &slowDisk{partition: layout.GroupsTopic, gate: gate}})
+	s = teststore.Open(t, dir, logstore.Options{Config: teststore.FewOffsets, Background: true, Disk: &slowDisk{partition: naming.GroupsTopic, gate: gate}})
 	t.Cleanup(open)
 	<-teststore.Partition(t, s, "a-0").Ready()
 	<-teststore.Partition(t, s, "b-0").Ready()
 	changed := make(chan error)
 	go func() {
 		changed <- s.DeleteTopic("a")
-		changed <- s.AddPartition(layout.TopicPartition{Topic: "b", Partition: 1})
+		changed <- s.AddPartition(naming.TopicPartition{Topic: "b", Partition: 1})
 	}()
 	for _, want := range []error{nil, partition.ErrRecovering} {
 		select {
@@ -120,13 +122,13 @@ func TestCommitsOfRestoredTopics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fixture.MkdirAll(t, filepath.Join(dir, layout.GroupsTopic+"-0"))
-	fixture.WriteFile(t, filepath.Join(dir, layout.GroupsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog)),
+	fixture.MkdirAll(t, filepath.Join(dir, naming.GroupsTopic+"-0"))
+	fixture.WriteFile(t, filepath.Join(dir, naming.GroupsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog)),
 		raw)
 	for _, opts := range []logstore.Options{{ReadOnly: true}, {Adopt: true}, {}, {ReadOnly: true}} {
 		s := teststore.Open(t, dir, opts)
 		all, err := s.Group("g")
-		if c := all[layout.TopicPartition{Topic: "p", Partition: 0}]; err != nil || c.Offset != 5 {
+		if c := all[naming.TopicPartition{Topic: "p", Partition: 0}]; err != nil || c.Offset != 5 {
 			t.Errorf("%+v: the group has %+v, %v", opts, all, err)
 		}
 		teststore.Close(t, s)
@@ -137,7 +139,7 @@ func TestCommitsOfRestoredTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	teststore.NewTopic(t, s, "p", nil)
-	if all, err := s.Group("g"); !errors.Is(err, logstore.ErrUnknownGroup) {
+	if all, err := s.Group("g"); !errors.Is(err, groups.ErrUnknownGroup) {
 		t.Errorf("the new topic has %+v, %v", all, err)
 	}
 }
@@ -152,7 +154,7 @@ func TestCommitsAfterTruncation(t *testing.T) {
 	if got := teststore.Committed(t, s); got != "first t-0 1, gone t-0 2" {
 		t.Fatal(got)
 	}
-	if _, err := teststore.Partition(t, s, layout.GroupsTopic+"-0").Views.Log.TruncateTo(1); err != nil {
+	if _, err := teststore.Partition(t, s, naming.GroupsTopic+"-0").Views.Log.TruncateTo(1); err != nil {
 		t.Fatal(err)
 	}
 	teststore.Commit(t, s, "second", "t-0", 3)

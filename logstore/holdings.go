@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -149,7 +150,7 @@ func numberOf(p *Partition) int32 { return p.TopicPartition().Partition }
 func (s *Store) relistIfFound(h Holding) {
 	for _, d := range s.dirs {
 		exists := func(number int32) bool {
-			_, err := s.opts.Disk.Stat(filepath.Join(d.Path, layout.TopicPartition{Topic: h.Topic, Partition: number}.String()))
+			_, err := s.opts.Disk.Stat(filepath.Join(d.Path, naming.TopicPartition{Topic: h.Topic, Partition: number}.String()))
 			return err == nil
 		}
 		if slices.ContainsFunc(h.Missing, exists) {

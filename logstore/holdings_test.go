@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -207,7 +208,7 @@ func TestHoldingsOfChangingStore(t *testing.T) {
 		}
 	})
 	for range fixture.SoakSize(5, 200) {
-		last := layout.TopicPartition{Topic: "t", Partition: 8}
+		last := naming.TopicPartition{Topic: "t", Partition: 8}
 		err := errors.Join(writer.CreateTopic("t", 4, nil), writer.GrowTopic("t", 8), writer.AddPartition(last),
 			writer.DeletePartition(last), writer.DeleteTopic("t"))
 		if err != nil {
@@ -231,7 +232,7 @@ func TestRawMarkerWhileTopicGrows(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		_, err = s.FindPartition(layout.TopicPartition{Topic: "t", Partition: marker.Topics["t"].Partitions - 1})
+		_, err = s.FindPartition(naming.TopicPartition{Topic: "t", Partition: marker.Topics["t"].Partitions - 1})
 		return err
 	}
 	growing, done := context.WithCancel(t.Context())

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 )
@@ -35,7 +36,7 @@ func (s *Store) checkCase(name string) error {
 // and those that the store creates when it first needs them.
 func (c *catalog) inOtherCase(name string) string {
 	differs := func(other string) bool { return other != name && strings.EqualFold(other, name) }
-	for _, other := range []string{layout.GroupsTopic, layout.TransactionsTopic} {
+	for _, other := range []string{naming.GroupsTopic, naming.TransactionsTopic} {
 		if differs(other) {
 			return other
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"klogfs/internal/base/system"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -66,11 +67,11 @@ func TestCaseIgnored(t *testing.T) {
 	s := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}})
 	p := teststore.NewTopic(t, s, "orders", nil) // while it is empty, it looks like what a crash has left of Orders
 	for _, err := range []error{
-		s.CheckNewTopic("Orders", nil), s.CreateTopic("Orders", 2, nil), s.AddPartition(layout.TopicPartition{Topic: "ORDERS"}),
+		s.CheckNewTopic("Orders", nil), s.CreateTopic("Orders", 2, nil), s.AddPartition(naming.TopicPartition{Topic: "ORDERS"}),
 		s.CreateTopic("__Consumer_Offsets", 1, nil),
 	} {
 		wantError(t, err, "only in case")
-		if !errors.Is(err, logstore.ErrInvalidTopic) {
+		if !errors.Is(err, layout.ErrInvalidTopic) {
 			t.Errorf("%v is no ErrInvalidTopic", err)
 		}
 	}
@@ -80,7 +81,7 @@ func TestCaseIgnored(t *testing.T) {
 	}
 	reader := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true})
 	for _, s := range []*logstore.Store{s, reader} {
-		if _, err := s.Partition(layout.TopicPartition{Topic: "Orders"}); !errors.Is(err, logstore.ErrUnknownTopic) {
+		if _, err := s.Partition(naming.TopicPartition{Topic: "Orders"}); !errors.Is(err, logstore.ErrUnknownTopic) {
 			t.Errorf("reading Orders: %v", err)
 		}
 		if got := teststore.Text(t, teststore.Partition(t, s, "orders-0"), format.Values); got != "tea\n" {
@@ -91,7 +92,7 @@ func TestCaseIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	teststore.Produce(t, teststore.NewTopic(t, s, "Orders", nil), "coffee")
-	if _, err := reader.Partition(layout.TopicPartition{Topic: "orders"}); !errors.Is(err, logstore.ErrUnknownTopic) {
+	if _, err := reader.Partition(naming.TopicPartition{Topic: "orders"}); !errors.Is(err, logstore.ErrUnknownTopic) {
 		t.Errorf("reading the deleted topic: %v", err)
 	}
 	if got := teststore.Text(t, teststore.Partition(t, reader, "Orders-0"), format.Values); got != "coffee\n" {
@@ -149,7 +150,7 @@ func TestCaseMergedLater(t *testing.T) {
 		t.Fatal(err)
 	}
 	fixture.Eventually(t, func() bool {
-		_, err := s.Partition(layout.TopicPartition{Topic: "p"})
+		_, err := s.Partition(naming.TopicPartition{Topic: "p"})
 		return err != nil
 	})
 	_, err := logstore.Open([]string{dir}, logstore.Options{Disk: anyCase{}, Adopt: true})

@@ -11,7 +11,9 @@ import (
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // If another program takes records out of a running store, their partition goes offline, and no other one does.
@@ -30,7 +32,7 @@ func TestLostSegmentTakesPartitionOffline(t *testing.T) {
 		"listing": func(p *logstore.Partition, _ func()) error { _, err := p.RawFiles(); return err },
 		"append": func(p *logstore.Partition, wait func()) error {
 			wait()
-			_, err := p.Append(logstore.ProducerRecord{Timestamp: -1})
+			_, err := p.Append(format.ProducerRecord{Timestamp: -1})
 			return err
 		},
 	}
@@ -57,11 +59,11 @@ func TestLostSegmentTakesPartitionOffline(t *testing.T) {
 				if err := use(p, wait); (err == nil) != isReadable {
 					t.Errorf("got %v", err)
 				}
-				if err := p.Sync(); !errors.Is(err, logstore.ErrOffline) {
+				if err := p.Sync(); !errors.Is(err, partition.ErrOffline) {
 					t.Errorf("the next sync returned %v", err)
 				}
 				noErrors(t, use(other, wait))
-				if err := s.Close(); !errors.Is(err, logstore.ErrOffline) {
+				if err := s.Close(); !errors.Is(err, partition.ErrOffline) {
 					t.Errorf("Close returned %v", err)
 				}
 			})
@@ -76,7 +78,7 @@ func TestSegmentComesBack(t *testing.T) {
 	teststore.Produce(t, p, "a")
 	file := filepath.Join(dir, "t-0", layout.SegmentFile(0, layout.SuffixLog))
 	noErrors(t, os.Rename(file, file+".away"))
-	if err := p.Sync(); !errors.Is(err, logstore.ErrOffline) || p.Files().Offline() == nil {
+	if err := p.Sync(); !errors.Is(err, partition.ErrOffline) || p.Files().Offline() == nil {
 		t.Errorf("while it is away, a sync returned %v", err)
 	}
 	noErrors(t, os.Rename(file+".away", file), p.Sync(), p.Files().Offline())

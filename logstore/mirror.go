@@ -19,12 +19,14 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/txn"
 )
 
 // Mirror writes a log directory that is a copy of a cluster. The cluster decides about topic IDs, offsets, leader
@@ -64,7 +66,7 @@ type MirrorOptions struct {
 // else, OpenMirror changes nothing and returns ErrNotMirror or ErrNotLogDir.
 func OpenMirror(dir string, opts MirrorOptions) (*Mirror, error) {
 	s := newStore(Options{
-		Disk: opts.Disk, Log: opts.Log, Isolation: ReadUncommitted,
+		Disk: opts.Disk, Log: opts.Log, Isolation: txn.ReadUncommitted,
 		IndexMemory: 4 << 20, Config: config.Server{config.CleanerDedupeBuffer: "33554432"},
 	})
 	s.mirror = &Mirror{s: s, opts: opts}
@@ -289,7 +291,7 @@ func (m *Mirror) SetGroupsTopicID(id string) error {
 }
 
 // Missed returns the offsets of a partition that the cluster deleted before they were copied.
-func (m *Mirror) Missed(tp TopicPartition) []layout.OffsetRange {
+func (m *Mirror) Missed(tp naming.TopicPartition) []layout.OffsetRange {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	record, _ := m.s.catalog.topic(tp.Topic)
@@ -297,7 +299,7 @@ func (m *Mirror) Missed(tp TopicPartition) []layout.OffsetRange {
 }
 
 // RecordMissed durably adds to what Missed returns. Only the last 100 ranges of each partition are kept.
-func (m *Mirror) RecordMissed(missed map[TopicPartition]layout.OffsetRange) error {
+func (m *Mirror) RecordMissed(missed map[naming.TopicPartition]layout.OffsetRange) error {
 	const most = 100
 	m.mu.Lock()
 	defer m.mu.Unlock()

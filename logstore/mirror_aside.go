@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -43,7 +44,7 @@ func (m *Mirror) SetTopicAside(name string) (dir string, err error) {
 }
 
 func (m *Mirror) setTopicAside(name string) (dir string, err error) {
-	dir = m.newAside(TopicPartition{Topic: name})
+	dir = m.newAside(naming.TopicPartition{Topic: name})
 	if record, _ := m.s.catalog.record(name); record.Aside != "" {
 		dir = filepath.Join(m.Dir(), record.Aside) // an error has interrupted the last call
 	}
@@ -70,7 +71,7 @@ func (m *Mirror) CopyAside(log *partition.Log, offset int64) (dir string, err er
 }
 
 // newAside returns the path of a directory that doesn't exist.
-func (m *Mirror) newAside(tp TopicPartition) string {
+func (m *Mirror) newAside(tp naming.TopicPartition) string {
 	for at := m.s.opts.Clock(); ; at = at.Add(time.Second) {
 		dir := filepath.Join(m.Dir(), layout.AsideName(tp, at))
 		if _, err := m.s.opts.Disk.Stat(dir); err != nil {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -44,7 +45,7 @@ func (m *Mirror) reserveAside(name string) (dir string, err error) {
 	if err := errors.Join(s.checkWritable(), m.CheckRoom(0)); err != nil {
 		return "", err
 	}
-	dir = m.newAside(TopicPartition{Topic: name})
+	dir = m.newAside(naming.TopicPartition{Topic: name})
 	record.Aside = filepath.Base(dir)
 	_, err = s.writeRecord(name, record)
 	return dir, err
@@ -54,7 +55,7 @@ func (m *Mirror) reserveAside(name string) (dir string, err error) {
 // if the mirror is a copy whose files are from different moments.
 func (m *Mirror) removeUnfinished(name, dir string) error {
 	d := m.s.opts.Disk
-	if _, err := d.Stat(filepath.Join(dir, TopicPartition{Topic: name}.String())); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := d.Stat(filepath.Join(dir, naming.TopicPartition{Topic: name}.String())); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return errors.Join(layout.IgnoreMissing(layout.RemoveAll(d, dir)), d.SyncDir(m.Dir()))
@@ -98,7 +99,7 @@ func (m *Mirror) prepareBackup(name, dir string, fill func(*Mirror) error) error
 
 // passCheckpoints adds the offsets of a topic's partitions to the checkpoint files of a mirror that is closed.
 func (m *Mirror) passCheckpoints(name string, to *Mirror) error {
-	files := map[string]map[TopicPartition]int64{layout.RecoveryPointFile: {}, layout.LogStartFile: {}, layout.CleanerFile: {}}
+	files := map[string]map[naming.TopicPartition]int64{layout.RecoveryPointFile: {}, layout.LogStartFile: {}, layout.CleanerFile: {}}
 	for _, p := range to.s.catalog.all() {
 		files[layout.RecoveryPointFile][p.TopicPartition()] = p.EndOffset()
 	}

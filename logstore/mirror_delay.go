@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
@@ -92,7 +93,7 @@ func (m *Mirror) lateCompaction(name string, record layout.Topic, settings map[s
 	if !ok {
 		before = "delete"
 	}
-	isAlwaysCompacted := name == layout.GroupsTopic || name == layout.TransactionsTopic
+	isAlwaysCompacted := name == naming.GroupsTopic || name == naming.TransactionsTopic
 	if isAlwaysCompacted || config.Compacts(before) || !config.Compacts(settings[policyKey]) {
 		return record.LateCompaction
 	}

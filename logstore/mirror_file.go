@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -29,7 +30,7 @@ func parseMirrorFile(file []byte) (f mirrorFile, err error) {
 }
 
 // timesAfter returns LastMissed after some more offsets were missed. ids has those of all topics. The caller must hold mu.
-func (m *Mirror) timesAfter(missed map[TopicPartition]layout.OffsetRange, ids map[string]string) map[string]time.Time {
+func (m *Mirror) timesAfter(missed map[naming.TopicPartition]layout.OffsetRange, ids map[string]string) map[string]time.Time {
 	times := map[string]time.Time{}
 	for _, id := range ids { // forgets deleted topics
 		if at, ok := m.meta.LastMissed[id]; ok {

@@ -17,6 +17,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
@@ -35,7 +36,7 @@ func TestSameDirTwice(t *testing.T) {
 			t.Errorf("%v: %v", dirs, err)
 		}
 	}
-	if _, err := logstore.Open([]string{own, link}, logstore.Options{}); !errors.Is(err, logstore.ErrLocked) {
+	if _, err := logstore.Open([]string{own, link}, logstore.Options{}); !errors.Is(err, disk.ErrLocked) {
 		t.Errorf("with another path: %v", err)
 	}
 	teststore.Close(t, teststore.Open(t, own, logstore.Options{}))
@@ -65,7 +66,7 @@ func TestRefusedDirs(t *testing.T) {
 			t.Errorf("%s: the empty directory has %v, %v", what, files, err)
 		}
 	}
-	refused("locked", logstore.ErrLocked, "", missing, empty, one)
+	refused("locked", disk.ErrLocked, "", missing, empty, one)
 	teststore.Close(t, whole)
 	refused("one of two", logstore.ErrMissingDir, "", missing, empty, one)
 	file := filepath.Join(t.TempDir(), "file")
@@ -333,7 +334,7 @@ func TestPreallocatedPartition(t *testing.T) {
 
 // TestOpenNothing checks that a store needs a log directory.
 func TestOpenNothing(t *testing.T) {
-	if s, err := logstore.Open(nil, logstore.Options{}); !errors.Is(err, logstore.ErrInvalidConfig) {
+	if s, err := logstore.Open(nil, logstore.Options{}); !errors.Is(err, config.ErrInvalidConfig) {
 		t.Errorf("Open returned %v, %v", s, err)
 	}
 }

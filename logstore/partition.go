@@ -4,9 +4,10 @@ import (
 	"iter"
 	"sync/atomic"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/clean"
+	"klogfs/logstore/format"
 	"klogfs/logstore/keys"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
@@ -41,7 +42,7 @@ type Partition struct {
 	confirmed logdir.Listing
 }
 
-func newPartition(store *Store, tp layout.TopicPartition, d *logdir.Dir) *Partition {
+func newPartition(store *Store, tp naming.TopicPartition, d *logdir.Dir) *Partition {
 	views := view.New(store.views, func(o partition.Observer) *partition.Log { return partition.New(store.logs, tp, d, o) })
 	return &Partition{
 		Log: views.Log, log: views.Log, Views: views, Producer: produce.New(views.Log), Compactor: store.cleaner.Compactor(views.Log),
@@ -61,13 +62,13 @@ func (p *Partition) wasRecreated(inode uint64) bool {
 // Append appends records with consecutive offsets and returns the offset of the first one. They are
 // durable after Sync. It returns ErrTooLarge, ErrInvalidRecord, ErrReadOnly, ErrDeleted, ErrOffline
 // or an error of the disk.
-func (p *Partition) Append(records ...ProducerRecord) (int64, error) {
+func (p *Partition) Append(records ...format.ProducerRecord) (int64, error) {
 	return p.Producer.Append(records...)
 }
 
 // Records returns the records from an offset up to the end of what can be read when the loop
 // begins. Instead of the records of a damaged batch, the loop gets an error, and can go on.
-func (p *Partition) Records(from int64) iter.Seq2[Record, error] { return p.log.Records(from) }
+func (p *Partition) Records(from int64) iter.Seq2[record.Record, error] { return p.log.Records(from) }
 
 // Locate finds the record with an offset. It returns ErrNoRecord if there is none.
 func (p *Partition) Locate(offset int64) (record.Location, error) { return p.log.Locate(offset) }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/record"
 )
@@ -14,7 +16,7 @@ type Log interface {
 	// Name returns the name of the partition's directory, such as orders-0. LogDir returns the log
 	// directory that it is in, and ID a number that no other partition has while the store is open.
 	Name() string
-	TopicPartition() TopicPartition
+	TopicPartition() naming.TopicPartition
 	LogDir() string
 	ID() uint32
 
@@ -40,7 +42,7 @@ type Log interface {
 	Bytes() int64
 	SegmentCount() int
 	CorruptBatches() int
-	Lost() *partition.OffsetRange
+	Lost() *layout.OffsetRange
 	Cuts() []partition.Cut
 
 	// The log has the offsets from LogStartOffset to before EndOffset. Offsets lists the records from

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/raw"
 )
 
@@ -36,7 +38,7 @@ func (p *Partition) checkNothingLost() error {
 		return fmt.Errorf("%s had lost the offsets %d to %d when klogfs started: save the copies that may have them, and mount again",
 			p.Name(), lost.From, lost.To-1)
 	case !log.Writable() && len(log.Segments()) == 0 && log.EndOffset() > 0:
-		return fmt.Errorf("%s has lost all its segments: %w", p.Name(), ErrLost)
+		return fmt.Errorf("%s has lost all its segments: %w", p.Name(), partition.ErrLost)
 	case !log.Writable():
 		return log.LostAt(log.EndOffset())
 	}
@@ -160,7 +162,7 @@ func (s *Store) limitRecoveryPoints(file []byte) []byte {
 
 // mergedCheckpoint returns a checkpoint file with the offsets of all log directories.
 func (s *Store) mergedCheckpoint(name string) (RootContent, error) {
-	all := map[layout.TopicPartition]int64{}
+	all := map[naming.TopicPartition]int64{}
 	var merged RootContent
 	for _, d := range s.dirs {
 		f, err := s.readRootFile(d, name)

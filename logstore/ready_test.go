@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -162,14 +163,14 @@ func TestSizingProgress(t *testing.T) {
 // available when all their commits were read.
 func TestOpenBrokerInBackground(t *testing.T) {
 	b := teststore.NewBroker(t, testbatch.Log(t, 0, 2, "a"))
-	slow := filepath.Join(b.Dir, layout.GroupsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog))
+	slow := filepath.Join(b.Dir, naming.GroupsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog))
 	if err := os.Mkdir(filepath.Dir(slow), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	fixture.WriteFile(t, slow, testbatch.Log(t, 0, 3, "b"))
 	gate := make(chan struct{})
-	s := teststore.Open(t, b.Dir, logstore.Options{Background: true, Disk: &slowDisk{partition: layout.GroupsTopic, gate: gate}})
-	p := teststore.Partition(t, s, layout.GroupsTopic+"-0")
+	s := teststore.Open(t, b.Dir, logstore.Options{Background: true, Disk: &slowDisk{partition: naming.GroupsTopic, gate: gate}})
+	p := teststore.Partition(t, s, naming.GroupsTopic+"-0")
 	<-teststore.Partition(t, s, "p-0").Ready()
 	if got := b.Values(s); got != "a0\na1\n" {
 		t.Errorf("the other partition has %q", got)

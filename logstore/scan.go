@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -49,8 +50,8 @@ func (s *Store) readReplaced(d *logdir.Dir) error {
 
 // scan returns the partitions in a log directory with the given entries. added has those that aren't in the
 // catalog yet. If the directory is our own, scan deletes what is left of deleted partitions.
-func (s *Store) scan(d *logdir.Dir, infos []disk.Info) (shown map[layout.TopicPartition]bool, added []*Partition, err error) {
-	shown = map[layout.TopicPartition]bool{}
+func (s *Store) scan(d *logdir.Dir, infos []disk.Info) (shown map[naming.TopicPartition]bool, added []*Partition, err error) {
+	shown = map[naming.TopicPartition]bool{}
 	names := map[string]bool{}
 	var deleted []string
 	for _, info := range infos {
@@ -87,7 +88,7 @@ func (s *Store) scan(d *logdir.Dir, infos []disk.Info) (shown map[layout.TopicPa
 
 // partitionIn returns the topic-partition that an entry of a log directory contains. ok is false if
 // there is none or if it is being deleted.
-func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp layout.TopicPartition, ok bool) {
+func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp naming.TopicPartition, ok bool) {
 	if _, aside := layout.ParseAsideName(info.Name); aside {
 		s.ignore(d, info.Name, slog.LevelDebug, "set aside by the mirror: mount this directory to read it")
 		return tp, false
@@ -135,7 +136,7 @@ func (s *Store) forgetRecreated(p *Partition) {
 
 // restorePartition returns a partition that was found in a log directory. Its log isn't open yet. inode
 // is the inode number of its directory.
-func (s *Store) restorePartition(tp layout.TopicPartition, d *logdir.Dir, inode uint64) *Partition {
+func (s *Store) restorePartition(tp naming.TopicPartition, d *logdir.Dir, inode uint64) *Partition {
 	p := newPartition(s, tp, d)
 	p.inode = inode
 	record, _ := s.catalog.topic(tp.Topic)
@@ -179,7 +180,7 @@ func (s *Store) refresh() {
 
 // refreshPartition is like refresh, for a caller that needs only one partition. A broker changes its log directory
 // every few seconds, and listing that would take longer the more partitions it has.
-func (s *Store) refreshPartition(tp layout.TopicPartition) {
+func (s *Store) refreshPartition(tp naming.TopicPartition) {
 	if !s.Writable() && !s.confirm(tp) {
 		s.refresh()
 	}
@@ -202,7 +203,7 @@ func (s *Store) noticeDeletions() {
 
 // confirm reports whether a broker's partition is known and still has the same directory. If so, it reads new
 // checkpoints. After an error it returns false, and refresh reports the error.
-func (s *Store) confirm(tp layout.TopicPartition) bool {
+func (s *Store) confirm(tp naming.TopicPartition) bool {
 	s.refreshing.Lock()
 	defer s.refreshing.Unlock()
 	p := s.catalog.partition(tp)

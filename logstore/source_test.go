@@ -8,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // TestFollowBroker reads a log while a broker appends, rolls, and truncates it.
@@ -133,9 +135,9 @@ func TestBrokerTopicsAreReadOnly(t *testing.T) {
 	s := teststore.Open(t, teststore.NewBroker(t, testbatch.Log(t, 0, 1, "a")).Dir, logstore.Options{})
 	for name, err := range map[string]error{
 		"CreateTopic": s.CreateTopic("q", 1, nil), "AlterTopic": s.AlterTopic("p", nil), "DeleteTopic": s.DeleteTopic("p"),
-		"AddPartition": s.AddPartition(layout.TopicPartition{Topic: "p", Partition: 1}), "DeletePartition": s.DeletePartition(layout.TopicPartition{Topic: "p"}),
+		"AddPartition": s.AddPartition(naming.TopicPartition{Topic: "p", Partition: 1}), "DeletePartition": s.DeletePartition(naming.TopicPartition{Topic: "p"}),
 	} {
-		if !errors.Is(err, logstore.ErrReadOnly) {
+		if !errors.Is(err, partition.ErrReadOnly) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -168,7 +169,7 @@ func (s *Store) deleteUnrecorded(name string, record *layout.Topic) error {
 // foreignID returns the topic ID of a topic's first partition if it isn't that of its record, else "". Then the
 // topic was deleted and created again while somebody copied the log directory, or its log was replaced.
 func (s *Store) foreignID(name string, record *layout.Topic) string {
-	first := s.catalog.partition(layout.TopicPartition{Topic: name})
+	first := s.catalog.partition(naming.TopicPartition{Topic: name})
 	if first == nil || record.Partitions == 0 || first.log.Dir.Clean.Load() {
 		return ""
 	}
@@ -183,7 +184,7 @@ func (s *Store) foreignID(name string, record *layout.Topic) string {
 func (s *Store) restoreMissing(name string, record *layout.Topic) error {
 	record.Dirs = make([]string, record.Partitions)
 	for i := range record.Partitions {
-		tp := layout.TopicPartition{Topic: name, Partition: i}
+		tp := naming.TopicPartition{Topic: name, Partition: i}
 		p := s.catalog.partition(tp)
 		if p == nil && s.opts.MustBeWhole {
 			return fmt.Errorf("the store lacks %s: put its directory back, or make it an empty partition with klogfs recover: %w", tp, ErrMissingDir)
@@ -212,7 +213,7 @@ func (s *Store) openPartitions() {
 	g.SetLimit(4 * runtime.GOMAXPROCS(0))
 	// The first append to each log waits for the committed offsets, because those beyond its end after a crash must be reset.
 	// If they can't be read, it fails. So they must not wait for a large log.
-	for _, p := range slices.Concat(s.catalog.partitionsOf(layout.GroupsTopic), s.withoutGroups()) {
+	for _, p := range slices.Concat(s.catalog.partitionsOf(naming.GroupsTopic), s.withoutGroups()) {
 		if !p.log.IsReady() {
 			g.Go(func() error {
 				p.log.Open() // the partition remembers an error
@@ -240,5 +241,5 @@ func (s *Store) openPartitions() {
 
 // withoutGroups returns all partitions except those of __consumer_offsets.
 func (s *Store) withoutGroups() []*Partition {
-	return slices.DeleteFunc(s.catalog.all(), func(p *Partition) bool { return p.TopicPartition().Topic == layout.GroupsTopic })
+	return slices.DeleteFunc(s.catalog.all(), func(p *Partition) bool { return p.TopicPartition().Topic == naming.GroupsTopic })
 }

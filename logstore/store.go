@@ -16,19 +16,20 @@ import (
 
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/keys"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/partitioner"
 	"klogfs/logstore/segment"
+	"klogfs/logstore/txn"
 	"klogfs/logstore/view"
 )
 
@@ -240,7 +241,7 @@ func (s *Store) Writable() bool { return len(s.dirs) > 0 && s.dirs[0].Own }
 func (s *Store) WentOffline() <-chan struct{} { return s.offline }
 
 // ReadsCommitted reports whether readers get only committed records.
-func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == ReadCommitted }
+func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == txn.ReadCommitted }
 
 // SkipsCorrupt reports whether views skip damaged batches.
 func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
@@ -250,7 +251,7 @@ func (s *Store) Partitioner() partitioner.Partitioner { return s.opts.Partitione
 
 // Partition returns a partition, or ErrUnknownTopic. If a broker's log can't be read, each read returns
 // the reason.
-func (s *Store) Partition(tp layout.TopicPartition) (*Partition, error) {
+func (s *Store) Partition(tp naming.TopicPartition) (*Partition, error) {
 	p, err := s.FindPartition(tp)
 	if err == nil {
 		_ = p.Refresh() // the next read returns the error
@@ -260,7 +261,7 @@ func (s *Store) Partition(tp layout.TopicPartition) (*Partition, error) {
 
 // FindPartition is like Partition, but doesn't look for records that a broker has appended. Call Refresh
 // before you read.
-func (s *Store) FindPartition(tp layout.TopicPartition) (*Partition, error) {
+func (s *Store) FindPartition(tp naming.TopicPartition) (*Partition, error) {
 	s.refreshPartition(tp)
 	if p := s.catalog.partition(tp); p != nil {
 		return p, nil

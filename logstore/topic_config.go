@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
@@ -38,7 +39,7 @@ func (s *Store) TopicConfig(topic string) (map[string]string, error) {
 // clusterConfig returns the configuration of a topic in the cluster's metadata log, or nil if it is
 // unknown. It waits until that log is open.
 func (s *Store) clusterConfig(topic string) map[string]string {
-	p, err := s.Partition(layout.TopicPartition{Topic: layout.MetadataTopic, Partition: 0})
+	p, err := s.Partition(naming.TopicPartition{Topic: layout.MetadataTopic, Partition: 0})
 	if err != nil {
 		return nil // the cluster's controllers are on other machines, or it uses ZooKeeper
 	}

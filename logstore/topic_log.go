@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/keys"
@@ -38,7 +39,7 @@ type TopicLog struct {
 
 // TopicLog returns a topic by name, or ErrUnknownTopic.
 func (s *Store) TopicLog(name string) (*TopicLog, error) {
-	first, err := s.Partition(layout.TopicPartition{Topic: name, Partition: 0})
+	first, err := s.Partition(naming.TopicPartition{Topic: name, Partition: 0})
 	if err != nil {
 		parts := s.partitionsOf(name) // a broker may have only other partitions of the topic
 		if len(parts) == 0 {
@@ -100,7 +101,7 @@ func (t *TopicLog) Partitions() []*Partition {
 
 // partitionsLocked is like Partitions, but the caller must hold mu.
 func (t *TopicLog) partitionsLocked() []*Partition {
-	next := layout.TopicPartition{Topic: t.name, Partition: int32(len(t.parts))}
+	next := naming.TopicPartition{Topic: t.name, Partition: int32(len(t.parts))}
 	if t.Writable() && len(t.parts) > 0 && !slices.ContainsFunc(t.parts, (*Partition).Deleted) && t.s.catalog.partition(next) == nil {
 		return t.parts
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -206,7 +207,7 @@ func TestTopicLogAfterDeletion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.DeletePartition(logstore.TopicPartition{Topic: "t", Partition: 2}); err != nil {
+	if err := s.DeletePartition(naming.TopicPartition{Topic: "t", Partition: 2}); err != nil {
 		t.Fatal(err)
 	}
 	if after, err := s.TopicLog("t"); err != nil || after != before {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
@@ -119,7 +120,7 @@ func (s *Store) CreateTopic(name string, partitions int32, settings map[string]s
 	}
 	if partitions == 0 {
 		key := config.NumPartitions
-		if name == layout.GroupsTopic {
+		if name == naming.GroupsTopic {
 			key = config.OffsetsPartitions
 		}
 		partitions = int32(s.opts.Config.Number(key))
@@ -147,7 +148,7 @@ func (s *Store) createTopic(name string, partitions int32, settings map[string]s
 	if err := s.checkCollision(name); err != nil {
 		return err
 	}
-	if name == layout.GroupsTopic {
+	if name == naming.GroupsTopic {
 		all := groups.TopicConfig(s.opts.Config)
 		maps.Copy(all, settings)
 		settings = all
@@ -162,7 +163,7 @@ func (s *Store) createTopic(name string, partitions int32, settings map[string]s
 // AddPartition adds the next partition to a topic. Partition 0 creates the topic. AddPartition returns
 // ErrPartitionOrder if tp isn't the next partition, and ErrRecovering if the committed offsets of
 // consumer groups aren't available yet after the start. For __consumer_offsets, it returns ErrInvalidConfig.
-func (s *Store) AddPartition(tp layout.TopicPartition) error {
+func (s *Store) AddPartition(tp naming.TopicPartition) error {
 	if err := layout.ValidateNewTopic(tp.Topic); err != nil {
 		return err
 	}
@@ -183,11 +184,11 @@ func (s *Store) GrowTopic(name string, partitions int32) error {
 	case partitions <= record.Partitions:
 		return fmt.Errorf("%s has %d partitions: %w", name, record.Partitions, ErrTopicExists)
 	}
-	return s.addFrom(layout.TopicPartition{Topic: name, Partition: record.Partitions}, partitions-record.Partitions)
+	return s.addFrom(naming.TopicPartition{Topic: name, Partition: record.Partitions}, partitions-record.Partitions)
 }
 
 // addFrom adds n partitions, of which tp is the first. The caller must hold numbering.
-func (s *Store) addFrom(tp layout.TopicPartition, n int32) error {
+func (s *Store) addFrom(tp naming.TopicPartition, n int32) error {
 	if record, ok := s.catalog.topic(tp.Topic); ok && tp.Partition == record.Partitions && s.checkWritable() == nil {
 		// A former partition may have had the same number and topic ID. Only tombstones prevent that its
 		// committed offsets apply to the new partition.
@@ -213,7 +214,7 @@ func (s *Store) addFrom(tp layout.TopicPartition, n int32) error {
 	if !ok {
 		return s.createTopic(tp.Topic, n, nil)
 	}
-	if tp.Topic == layout.GroupsTopic { // the number of partitions decides which one has a group
+	if tp.Topic == naming.GroupsTopic { // the number of partitions decides which one has a group
 		return config.Invalidf("%s must keep its number of partitions, or groups would lose their offsets", tp.Topic)
 	}
 	record, _ = s.catalog.topic(tp.Topic)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"weak"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -36,7 +37,7 @@ func TestTopicsAfterReopening(t *testing.T) {
 	if err := s.DeleteTopic("gone"); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.DeletePartition(layout.TopicPartition{Topic: "b", Partition: 2}); err != nil {
+	if err := s.DeletePartition(naming.TopicPartition{Topic: "b", Partition: 2}); err != nil {
 		t.Fatal(err)
 	}
 	before := s.Topics()
@@ -66,12 +67,12 @@ func TestTopicErrors(t *testing.T) {
 		{"reserved name", s.CreateTopic(layout.MetadataTopic, 1, nil), layout.ErrInvalidTopic},
 		{"long name", s.CreateTopic(strings.Repeat("x", 250), 1, nil), layout.ErrNameTooLong},
 		{"bad config", s.CreateTopic("u", 1, map[string]string{"x": "y"}), config.ErrInvalidConfig},
-		{"partition exists", s.AddPartition(layout.TopicPartition{Topic: "t", Partition: 0}), logstore.ErrTopicExists},
-		{"partition too far", s.AddPartition(layout.TopicPartition{Topic: "t", Partition: 2}), logstore.ErrPartitionOrder},
-		{"first partition is not 0", s.AddPartition(layout.TopicPartition{Topic: "u", Partition: 1}), logstore.ErrPartitionOrder},
+		{"partition exists", s.AddPartition(naming.TopicPartition{Topic: "t", Partition: 0}), logstore.ErrTopicExists},
+		{"partition too far", s.AddPartition(naming.TopicPartition{Topic: "t", Partition: 2}), logstore.ErrPartitionOrder},
+		{"first partition is not 0", s.AddPartition(naming.TopicPartition{Topic: "u", Partition: 1}), logstore.ErrPartitionOrder},
 		{"alter unknown", s.AlterTopic("u", nil), logstore.ErrUnknownTopic},
 		{"delete unknown", s.DeleteTopic("u"), logstore.ErrUnknownTopic},
-		{"delete unknown partition", s.DeletePartition(layout.TopicPartition{Topic: "t", Partition: 1}), logstore.ErrUnknownTopic},
+		{"delete unknown partition", s.DeletePartition(naming.TopicPartition{Topic: "t", Partition: 1}), logstore.ErrUnknownTopic},
 	} {
 		if !errors.Is(tc.err, tc.want) {
 			t.Errorf("%s: %v, want %v", tc.name, tc.err, tc.want)
@@ -87,8 +88,8 @@ func TestCollidingTopics(t *testing.T) {
 	teststore.Produce(t, teststore.NewTopic(t, s, "a.b_c", nil), "text")
 	refused := func(name string) {
 		t.Helper()
-		for _, err := range []error{s.CreateTopic(name, 1, nil), s.AddPartition(layout.TopicPartition{Topic: name})} {
-			if !errors.Is(err, logstore.ErrInvalidTopic) || !strings.Contains(err.Error(), "from the topic a") {
+		for _, err := range []error{s.CreateTopic(name, 1, nil), s.AddPartition(naming.TopicPartition{Topic: name})} {
+			if !errors.Is(err, layout.ErrInvalidTopic) || !strings.Contains(err.Error(), "from the topic a") {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -105,7 +106,7 @@ func TestCollidingTopics(t *testing.T) {
 	if got := teststore.Text(t, teststore.Partition(t, s, "a_b.c-0"), format.Values); got != "text\n" {
 		t.Errorf("read %q", got)
 	}
-	if err := s.AddPartition(layout.TopicPartition{Topic: "a_b.c", Partition: 1}); err != nil {
+	if err := s.AddPartition(naming.TopicPartition{Topic: "a_b.c", Partition: 1}); err != nil {
 		t.Error(err)
 	}
 	if err := s.DeleteTopic("a.b_c"); err != nil {

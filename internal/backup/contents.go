@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/inventory"
@@ -141,5 +142,5 @@ func (c *Contents) LacksSettings(t *inventory.Topic) bool {
 
 // IsPolled reports whether a topic is a __consumer_offsets that the mirror has written itself.
 func (c *Contents) IsPolled(t *inventory.Topic) bool {
-	return c.mirror != nil && t.Name == layout.GroupsTopic && IsPolled(t.ID, c.mirror.File.GroupsTopicID)
+	return c.mirror != nil && t.Name == naming.GroupsTopic && IsPolled(t.ID, c.mirror.File.GroupsTopicID)
 }

@@ -12,6 +12,7 @@ import (
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/txn"
 )
 
 // OpenBest is like OpenStore, but also returns what a user should know about the choice of the replicas.
@@ -49,7 +50,7 @@ func openReadOnly(d disk.FS, dirs []string, topics func(name string) bool) (*log
 		MustExist: true,
 		ByHand:    true,
 		Topics:    topics,
-		Isolation: logstore.ReadUncommitted,
+		Isolation: txn.ReadUncommitted,
 	})
 }
 

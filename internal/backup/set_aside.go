@@ -8,6 +8,7 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -73,7 +74,7 @@ func (m Medium) HasDeletedEarly(dir string) bool {
 }
 
 // partitionsIn returns the partitions in a log directory.
-func (m Medium) partitionsIn(dir string) (all []layout.TopicPartition) {
+func (m Medium) partitionsIn(dir string) (all []naming.TopicPartition) {
 	entries, _ := m.Disk().ListDirs(dir) // as in deletedTopics
 	for _, e := range entries {
 		if tp, err := layout.ParseTopicPartition(e.Name); err == nil {
@@ -85,7 +86,7 @@ func (m Medium) partitionsIn(dir string) (all []layout.TopicPartition) {
 
 // HasTopic reports whether a log directory has the first partition of a topic. Only a listing tells the case of its name.
 func (m Medium) HasTopic(dir, topic string) bool {
-	first := layout.TopicPartition{Topic: topic}
+	first := naming.TopicPartition{Topic: topic}
 	return m.has(filepath.Join(dir, first.String())) && slices.Contains(m.partitionsIn(dir), first)
 }
 

@@ -36,7 +36,7 @@ func IsPurgedRoutinely(topic string) bool {
 
 // DescribesOthers reports whether a topic has the groups or the settings of other topics.
 func DescribesOthers(topic string) bool {
-	return topic == layout.GroupsTopic || topic == layout.MetadataTopic
+	return topic == naming.GroupsTopic || topic == layout.MetadataTopic
 }
 
 // Unmatched returns the patterns of a status.Selection that match none of some topics.

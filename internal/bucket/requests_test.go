@@ -8,9 +8,11 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/spool"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/s3test"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/txn"
 )
 
 // requestsTest has a mirror with one topic in a bucket.
@@ -104,10 +106,10 @@ func TestRequestsOfEngine(test *testing.T) {
 	d, err := bucket.OpenStore(t.Context(), t.store, bucket.Options{})
 	t.ok(err)
 	defer func() { t.ok(d.Close()) }()
-	s, err := logstore.Open([]string{d.Dir()}, logstore.Options{Disk: d, ReadOnly: true, Isolation: logstore.ReadCommitted})
+	s, err := logstore.Open([]string{d.Dir()}, logstore.Options{Disk: d, ReadOnly: true, Isolation: txn.ReadCommitted})
 	t.ok(err)
 	defer func() { t.ok(s.Close()) }()
-	p, err := s.Partition(logstore.TopicPartition{Topic: "t", Partition: partitions / 2})
+	p, err := s.Partition(naming.TopicPartition{Topic: "t", Partition: partitions / 2})
 	t.ok(err)
 	_, err = p.Locate(batches / 2)
 	t.ok(err)

@@ -12,6 +12,8 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
 )
 
 // How the commands that replace Kafka's scripts take, find and show the names of topics and groups.
@@ -74,7 +76,7 @@ func suggestName(name string, known []string) string {
 
 // isMissingTopic reports whether an error says that no topic has a name, or can have it.
 func isMissingTopic(err error) bool {
-	return errors.Is(err, logstore.ErrUnknownTopic) || errors.Is(err, logstore.ErrInvalidTopic)
+	return errors.Is(err, logstore.ErrUnknownTopic) || errors.Is(err, layout.ErrInvalidTopic)
 }
 
 // explainTopic adds a topic to an error about it. If the topic doesn't exist, it suggests another.
@@ -137,8 +139,8 @@ func explainGroup(c *cli.Context, s source.Source, action, name string, err erro
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, logstore.ErrUnknownGroup):
-		return fmt.Errorf("%s group %q: %w%s", action, name, logstore.ErrUnknownGroup, suggestGroup(c, s, name))
+	case errors.Is(err, groups.ErrUnknownGroup):
+		return fmt.Errorf("%s group %q: %w%s", action, name, groups.ErrUnknownGroup, suggestGroup(c, s, name))
 	}
 	return fmt.Errorf("%s group %q: %w", action, name, err)
 }

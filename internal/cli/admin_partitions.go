@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 )
 
 // A topicChoice is a topic that --topic of groups or delete-records names.
@@ -19,7 +19,7 @@ type topicChoice struct {
 }
 
 // matches reports whether a partition is chosen, if the topic is taken as a pattern.
-func (t topicChoice) matches(tp logstore.TopicPartition) bool {
+func (t topicChoice) matches(tp naming.TopicPartition) bool {
 	return source.Topics{t.topic}.Has(tp.Topic) && (t.partitions == nil || slices.Contains(t.partitions, tp.Partition))
 }
 
@@ -57,12 +57,12 @@ func parsePartitions(list string) ([]int32, error) {
 }
 
 // namedPartitions returns the partitions that --topic names, each once. It takes no patterns.
-func namedPartitions(c *cli.Context, s source.Source) ([]logstore.TopicPartition, error) {
+func namedPartitions(c *cli.Context, s source.Source) ([]naming.TopicPartition, error) {
 	choices, err := topicChoices(c)
 	if err != nil {
 		return nil, err
 	}
-	all := map[logstore.TopicPartition]bool{}
+	all := map[naming.TopicPartition]bool{}
 	for _, choice := range choices {
 		t, err := s.Topic(c.Context, choice.topic)
 		if err != nil {
@@ -73,7 +73,7 @@ func namedPartitions(c *cli.Context, s source.Source) ([]logstore.TopicPartition
 			numbers = slices.Concat(t.Partitions, t.Missing)
 		}
 		for _, number := range numbers {
-			all[logstore.TopicPartition{Topic: choice.topic, Partition: number}] = true
+			all[naming.TopicPartition{Topic: choice.topic, Partition: number}] = true
 		}
 	}
 	return source.SortedPartitions(all), nil

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
@@ -110,7 +111,7 @@ func concerns(opts *search.Options, e aside.Entry) bool {
 	}
 	for number, spans := range e.Spans {
 		if opts.Group != nil {
-			committed := opts.Group.Offsets[layout.TopicPartition{Topic: e.Topic, Partition: int32(number)}]
+			committed := opts.Group.Offsets[naming.TopicPartition{Topic: e.Topic, Partition: int32(number)}]
 			spans = slices.DeleteFunc(slices.Clone(spans), func(s aside.Span) bool { return s.To <= committed })
 		}
 		has := func(r search.PartitionRange) bool { return int(r.First) <= number && number <= int(r.Last) }
@@ -149,6 +150,6 @@ func mirrorWithSchemas(d disk.FS, dirs []string, topic string) (root string, ok 
 	if root, ok = logdir.OwningMirror(d, dirs[0]); !ok {
 		return "", false
 	}
-	_, err := d.Stat(filepath.Join(dirs[0], layout.TopicPartition{Topic: topic}.String()))
+	_, err := d.Stat(filepath.Join(dirs[0], naming.TopicPartition{Topic: topic}.String()))
 	return root, err != nil
 }

@@ -8,9 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 )
 
@@ -29,7 +30,7 @@ func topicsToOpen(c *cli.Context, selected source.Topics) func(name string) bool
 	schemasTopic := c.String("schemas-topic")
 	hasGroup := c.IsSet("group")
 	return func(name string) bool {
-		return len(selected) == 0 || selected.Has(name) || name == schemasTopic || hasGroup && name == layout.GroupsTopic
+		return len(selected) == 0 || selected.Has(name) || name == schemasTopic || hasGroup && name == naming.GroupsTopic
 	}
 }
 
@@ -41,7 +42,7 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	name := c.String("group")
 	offsets, err := source.CommittedOffsets(c.Context, s, name)
 	warnOfDamagedCommits(c, s)
-	switch isNew := errors.Is(err, logstore.ErrUnknownGroup); {
+	switch isNew := errors.Is(err, groups.ErrUnknownGroup); {
 	case isNew && !commits(c):
 		return unknownGroup(c, s, name)
 	case isNew && len(opts.Topics) == 0:
@@ -62,9 +63,9 @@ func warnOfDamagedCommits(c *cli.Context, s source.Source) {
 	if !ok || len(s.Info().LogDirs) == 0 {
 		return
 	}
-	logs, err := keeper.LogSizes(func(topic string) bool { return topic == layout.GroupsTopic })
+	logs, err := keeper.LogSizes(func(topic string) bool { return topic == naming.GroupsTopic })
 	if err != nil {
-		warn(c, "can't tell whether %s is damaged: %v", layout.GroupsTopic, err)
+		warn(c, "can't tell whether %s is damaged: %v", naming.GroupsTopic, err)
 	}
 	for _, log := range logs {
 		if log.CorruptBatches > 0 {
@@ -75,7 +76,7 @@ func warnOfDamagedCommits(c *cli.Context, s source.Source) {
 
 func unknownGroup(c *cli.Context, s source.Source, name string) error {
 	if isBrokerDisk(s) {
-		note(c, "a broker's disk has a group only if it has the group's partition of %s: try the other brokers' disks", layout.GroupsTopic)
+		note(c, "a broker's disk has a group only if it has the group's partition of %s: try the other brokers' disks", naming.GroupsTopic)
 	}
 	return fmt.Errorf("group %q is unknown, or has committed no offsets%s", name, suggestGroup(c, s, name))
 }

@@ -18,8 +18,8 @@ import (
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 )
 
 // catOptions checks the flags of cat. They come before the arguments: if one lacks its value, as in grep --color, it has
@@ -118,7 +118,7 @@ func parseWhere(c *cli.Context) (*where.Condition, error) {
 }
 
 // parsePrintf returns nil without the flag.
-func parsePrintf(c *cli.Context, f logstore.Format) (*search.Template, error) {
+func parsePrintf(c *cli.Context, f format.Format) (*search.Template, error) {
 	if !c.IsSet("printf") {
 		return nil, nil
 	}
@@ -190,7 +190,7 @@ func explainUnknownTopic(err error, from open.Address) error {
 		return err
 	}
 	list := "klogfs topic list " + usertext.ShellPath(from.String())
-	tp, notPartition := logstore.ParseTopicPartition(strings.TrimSuffix(unknown.Name, "/"))
+	tp, notPartition := layout.ParseTopicPartition(strings.TrimSuffix(unknown.Name, "/"))
 	switch {
 	case strings.Contains(unknown.Name, ","):
 		return fmt.Errorf("%w: separate topics with spaces, not commas", err)

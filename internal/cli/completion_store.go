@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/bucket"
 	"klogfs/internal/cli/complete"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
@@ -134,7 +135,7 @@ func partitionNumbers(l completion, _ string) []complete.Candidate {
 }
 
 func groupNames(l completion, _ string) []complete.Candidate {
-	return l.ask(func(topic string) bool { return topic == layout.GroupsTopic }, func(s source.Source) []string {
+	return l.ask(func(topic string) bool { return topic == naming.GroupsTopic }, func(s source.Source) []string {
 		names, _ := s.Groups(l.ctx)
 		return names
 	})
@@ -179,7 +180,7 @@ func partitionDirs(_ completion, word string) []complete.Candidate {
 		found[i].Word = strings.TrimSuffix(found[i].Word, "/")
 	}
 	return slices.DeleteFunc(found, func(c complete.Candidate) bool {
-		_, err := logstore.ParseTopicPartition(filepath.Base(c.Word))
+		_, err := layout.ParseTopicPartition(filepath.Base(c.Word))
 		return err != nil
 	})
 }

@@ -13,9 +13,13 @@ import (
 
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/cutoff"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/txn"
 )
 
 func deleteRecordsCommand() *cli.Command {
@@ -42,7 +46,7 @@ can't be brought back. SOURCE is kafka://HOST:PORT, log directories, or a mount 
 
 // deletion deletes the records of a partition before an offset.
 type deletion struct {
-	tp     logstore.TopicPartition
+	tp     naming.TopicPartition
 	before int64
 	// isUndated is set if the deletion ends early, at a record without a timestamp.
 	isUndated bool
@@ -59,7 +63,7 @@ func deleteRecordsAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := source.Options{Options: logstore.Options{MustExist: true, Isolation: logstore.ReadUncommitted}}
+	opts := source.Options{Options: logstore.Options{MustExist: true, Isolation: txn.ReadUncommitted}}
 	return withSource(c, from, opts, func(s source.Source) error {
 		deletions, err := plan(s)
 		if err != nil {
@@ -110,7 +114,7 @@ func deletionsUntil(c *cli.Context, s source.Source, ms int64) ([]deletion, erro
 	if err != nil {
 		return nil, err
 	}
-	logs := map[logstore.TopicPartition]source.State{}
+	logs := map[naming.TopicPartition]source.State{}
 	for _, log := range states {
 		logs[log.TopicPartition] = log
 	}
@@ -152,7 +156,7 @@ func (d deletion) run(c *cli.Context, s source.Source) deletionResult {
 		result.PreviousLowWatermark = &start
 	}
 	low, err := log.DeleteRecords(c.Context, d.before)
-	if errors.Is(err, logstore.ErrNotDeletable) && hasDeletePolicy(c, s, d.tp.Topic) { // a cluster has one error code for both
+	if errors.Is(err, partition.ErrNotDeletable) && hasDeletePolicy(c, s, d.tp.Topic) { // a cluster has one error code for both
 		err = errors.New("the cluster doesn't let clients delete records: klogfs serve needs --allow-delete")
 	}
 	if err != nil {
@@ -248,15 +252,15 @@ func parseDeletions(file []byte) ([]deletion, error) {
 		return nil, errors.New(`the field "partitions" is missing`)
 	}
 	var all []deletion
-	seen := map[logstore.TopicPartition]bool{}
+	seen := map[naming.TopicPartition]bool{}
 	for i, p := range parsed.Partitions {
 		if p.Topic == nil || p.Partition == nil || p.Offset == nil {
 			return nil, fmt.Errorf("partitions[%d] needs topic, partition and offset", i)
 		}
-		if err := logstore.ValidateTopic(*p.Topic); err != nil {
+		if err := layout.ValidateTopic(*p.Topic); err != nil {
 			return nil, err
 		}
-		tp := logstore.TopicPartition{Topic: *p.Topic, Partition: *p.Partition}
+		tp := naming.TopicPartition{Topic: *p.Topic, Partition: *p.Partition}
 		if seen[tp] {
 			return nil, fmt.Errorf("%s is listed twice", tp)
 		}

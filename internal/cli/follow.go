@@ -16,10 +16,11 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search/follow"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 func followCommand() *cli.Command {
@@ -68,7 +69,7 @@ func followAction(c *cli.Context) error {
 }
 
 // followArguments returns the mount point and the partition.
-func followArguments(c *cli.Context) (point string, tp logstore.TopicPartition, _ error) {
+func followArguments(c *cli.Context) (point string, tp naming.TopicPartition, _ error) {
 	switch {
 	case open.IsCluster(c.Args().First()):
 		return "", tp, usage("follow reads a mount: run klogfs mount kafka://HOST:PORT MOUNTPOINT first, or use klogfs cat --follow")
@@ -88,7 +89,7 @@ func followArguments(c *cli.Context) (point string, tp logstore.TopicPartition, 
 	if target, err := filepath.EvalSymlinks(dir); err == nil { // it fails if nothing is mounted yet
 		dir = target // topics/<topic>/<partition> is a link
 	}
-	tp, err = logstore.ParseTopicPartition(filepath.Base(dir))
+	tp, err = layout.ParseTopicPartition(filepath.Base(dir))
 	if err != nil {
 		return "", tp, usage("%s is not MOUNTPOINT/TOPIC-PARTITION: %v; %s", usertext.Escape(dir), err, followTopicsAdvice)
 	}
@@ -98,7 +99,7 @@ func followArguments(c *cli.Context) (point string, tp logstore.TopicPartition, 
 const followTopicsAdvice = "for a whole topic, use klogfs cat --follow SOURCE TOPIC"
 
 // onlyPartition returns the partition that --topic selects in a mount. It returns an error unless there is exactly one.
-func onlyPartition(c *cli.Context) (none logstore.TopicPartition, _ error) {
+func onlyPartition(c *cli.Context) (none naming.TopicPartition, _ error) {
 	topics, err := topicsOf(c)
 	if err != nil {
 		return none, err
@@ -133,7 +134,7 @@ func onlyPartition(c *cli.Context) (none logstore.TopicPartition, _ error) {
 }
 
 // partitionsOfTopics returns the partitions of some topics, which must exist.
-func partitionsOfTopics(ctx context.Context, s source.Source, topics source.Topics, from open.Address) ([]logstore.TopicPartition, error) {
+func partitionsOfTopics(ctx context.Context, s source.Source, topics source.Topics, from open.Address) ([]naming.TopicPartition, error) {
 	names, err := s.TopicNames(ctx)
 	if err != nil {
 		return nil, err
@@ -141,7 +142,7 @@ func partitionsOfTopics(ctx context.Context, s source.Source, topics source.Topi
 	if err := checkTopicsMatch(topics, names, from); err != nil {
 		return nil, err
 	}
-	var all []logstore.TopicPartition
+	var all []naming.TopicPartition
 	for _, name := range names {
 		if !topics.Has(name) {
 			continue
@@ -151,7 +152,7 @@ func partitionsOfTopics(ctx context.Context, s source.Source, topics source.Topi
 			return nil, err
 		}
 		for _, number := range slices.Concat(topic.Partitions, topic.Missing) {
-			all = append(all, logstore.TopicPartition{Topic: name, Partition: number})
+			all = append(all, naming.TopicPartition{Topic: name, Partition: number})
 		}
 	}
 	return all, nil

@@ -9,9 +9,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/remote"
 	"klogfs/logstore"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/txn"
 )
 
 func groupsCommand() *cli.Command {
@@ -103,7 +106,7 @@ func groupsAction(c *cli.Context) error {
 	opts := source.Options{Options: logstore.Options{ReadOnly: !writes, MustExist: true}}
 	opts.StopsAtOpen = true // as the group's consumers do
 	if !c.Bool("long") {    // it reads no records, and the ends are those of Kafka's tool
-		opts.Isolation = logstore.ReadUncommitted
+		opts.Isolation = txn.ReadUncommitted
 	}
 	return withSource(c, from, opts, func(s source.Source) error { return inOneLine(action.run(c, s)) })
 }
@@ -195,10 +198,10 @@ func groupsDelete(c *cli.Context, s source.Source) error {
 }
 
 // offsetsToDelete returns the offsets of a group. It doesn't call a group unknown that exists without offsets.
-func offsetsToDelete(c *cli.Context, s source.Source, name string) (map[logstore.TopicPartition]int64, error) {
+func offsetsToDelete(c *cli.Context, s source.Source, name string) (map[naming.TopicPartition]int64, error) {
 	committed, err := source.CommittedOffsets(c.Context, s, name)
 	live, isCluster := s.(*remote.Store)
-	if !isCluster || !errors.Is(err, logstore.ErrUnknownGroup) {
+	if !isCluster || !errors.Is(err, groups.ErrUnknownGroup) {
 		return committed, err
 	}
 	g, err := live.DescribeGroup(c.Context, name)
@@ -229,7 +232,7 @@ func groupsDeleteOffsets(c *cli.Context, s source.Source) error {
 	if err != nil {
 		return explainGroup(c, s, action, name, err)
 	}
-	partitions = slices.DeleteFunc(partitions, func(tp logstore.TopicPartition) bool {
+	partitions = slices.DeleteFunc(partitions, func(tp naming.TopicPartition) bool {
 		_, ok := committed[tp]
 		return !ok
 	})

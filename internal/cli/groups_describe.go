@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/grouplag"
 	"klogfs/internal/source/local"
@@ -32,7 +33,7 @@ func groupsDescribe(c *cli.Context, s source.Source) error {
 	for _, name := range names {
 		n, err := describe(name)
 		rows += n
-		if err == nil || c.Bool("all-groups") && errors.Is(err, logstore.ErrUnknownGroup) { // deleted after it was listed
+		if err == nil || c.Bool("all-groups") && errors.Is(err, groups.ErrUnknownGroup) { // deleted after it was listed
 			continue
 		}
 		err = explainGroup(c, s, "describe", name, err)
@@ -89,7 +90,7 @@ func chooseDescription(c *cli.Context, s source.Source, offsets *offsetsDescribe
 
 // partitionFilter returns the function that tells which partitions --topic selects for --describe. The topics needn't exist,
 // because commits may outlast them.
-func partitionFilter(c *cli.Context) (func(logstore.TopicPartition) bool, error) {
+func partitionFilter(c *cli.Context) (func(naming.TopicPartition) bool, error) {
 	choices, err := topicChoices(c)
 	if err != nil {
 		return nil, err
@@ -100,7 +101,7 @@ func partitionFilter(c *cli.Context) (func(logstore.TopicPartition) bool, error)
 			return nil, usage("--topic: %v", err)
 		}
 	}
-	return func(tp logstore.TopicPartition) bool {
+	return func(tp naming.TopicPartition) bool {
 		return len(choices) == 0 || slices.ContainsFunc(choices, func(choice topicChoice) bool { return choice.matches(tp) })
 	}, nil
 }
@@ -108,7 +109,7 @@ func partitionFilter(c *cli.Context) (func(logstore.TopicPartition) bool, error)
 type offsetsDescriber struct {
 	c    *cli.Context
 	s    source.Source
-	only func(logstore.TopicPartition) bool
+	only func(naming.TopicPartition) bool
 	// lacksMembers is set once the user was told that a mount doesn't show members.
 	lacksMembers bool
 	// held has the rows of each group with --long. They lack the ends and the ages, for which all groups share their requests.
@@ -128,9 +129,9 @@ func (d *offsetsDescriber) describe(name string) (int, error) {
 	switch {
 	case errors.Is(err, groups.ErrNotConsumerGroup):
 		return 0, errors.New(err.Error()) // it is no unknown group
-	case errors.Is(err, logstore.ErrUnknownGroup) && len(members) == 0:
+	case errors.Is(err, groups.ErrUnknownGroup) && len(members) == 0:
 		return 0, d.describeIdle(name)
-	case err != nil && !errors.Is(err, logstore.ErrUnknownGroup):
+	case err != nil && !errors.Is(err, groups.ErrUnknownGroup):
 		return 0, err
 	}
 	rows := grouplag.Rows(name, committed, members, nil)
@@ -156,14 +157,14 @@ func (d *offsetsDescriber) describe(name string) (int, error) {
 func (d *offsetsDescriber) describeIdle(name string) error {
 	live, isCluster := d.s.(*remote.Store)
 	if !isCluster {
-		return logstore.ErrUnknownGroup
+		return groups.ErrUnknownGroup
 	}
 	g, err := live.DescribeGroup(d.c.Context, name)
 	if err != nil {
 		return err
 	}
 	if len(g.Members) == 0 {
-		return logstore.ErrUnknownGroup
+		return groups.ErrUnknownGroup
 	}
 	members := usertext.Count(len(g.Members), "member", "members")
 	note(d.c, "group %q has %s, but no offsets or assigned partitions; its state is %s", name, members, g.State)
@@ -171,7 +172,7 @@ func (d *offsetsDescriber) describeIdle(name string) error {
 }
 
 // logEnd returns the log end offset of a partition, or nil if the partition doesn't exist.
-func (d *offsetsDescriber) logEnd(tp logstore.TopicPartition) (*int64, error) {
+func (d *offsetsDescriber) logEnd(tp naming.TopicPartition) (*int64, error) {
 	if dirs, isLocal := d.s.(*local.Store); isLocal {
 		if err := dirs.Can.CheckComplete(tp.Topic); err != nil {
 			return nil, err

@@ -8,10 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/remote"
-	"klogfs/logstore/layout"
 )
 
 // listedGroup is a line of groups --list --json.
@@ -131,9 +131,9 @@ func warnOfMissingGroups(c *cli.Context, s source.Source) {
 	if !isLocal {
 		return
 	}
-	all, err := store.Holdings(c.Context, layout.GroupsTopic)
+	all, err := store.Holdings(c.Context, naming.GroupsTopic)
 	if err == nil && len(all[0].Missing) > 0 {
-		err = fmt.Errorf("%w: %s", &source.MissingError{Topic: layout.GroupsTopic, Partitions: all[0].Missing}, source.MissingAdvice)
+		err = fmt.Errorf("%w: %s", &source.MissingError{Topic: naming.GroupsTopic, Partitions: all[0].Missing}, source.MissingAdvice)
 	}
 	if err != nil {
 		warn(c, "groups may be missing: %v", err)

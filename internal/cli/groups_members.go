@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 // groupMember is a line of groups --describe --members --json. The assignments have the partitions by topic.
@@ -43,7 +43,7 @@ func membersOf(g *cluster.GroupDescription) (rows []groupMember) {
 	return rows
 }
 
-func partitionsByTopic(partitions []logstore.TopicPartition) map[string][]int32 {
+func partitionsByTopic(partitions []naming.TopicPartition) map[string][]int32 {
 	topics := map[string][]int32{}
 	for _, tp := range partitions {
 		topics[tp.Topic] = append(topics[tp.Topic], tp.Partition)

@@ -7,19 +7,19 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/reset"
-	"klogfs/logstore"
 )
 
 // outsideLog warns of the partitions in which a reset asks for a place outside the log. It names only the first few.
 type outsideLog struct {
 	c          *cli.Context
-	partitions map[logstore.TopicPartition]bool
+	partitions map[naming.TopicPartition]bool
 }
 
 const mostNamedOutside = 5
 
-func (o *outsideLog) add(tp logstore.TopicPartition, message string) {
+func (o *outsideLog) add(tp naming.TopicPartition, message string) {
 	if !o.partitions[tp] && len(o.partitions) < mostNamedOutside {
 		warn(o.c, "%s", message)
 	}
@@ -27,7 +27,7 @@ func (o *outsideLog) add(tp logstore.TopicPartition, message string) {
 }
 
 // moved implements reset.Plan.Moved.
-func (o *outsideLog) moved(tp logstore.TopicPartition, chosen, nearest int64) {
+func (o *outsideLog) moved(tp naming.TopicPartition, chosen, nearest int64) {
 	side := "end"
 	if chosen < nearest {
 		side = "start"

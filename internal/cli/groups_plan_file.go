@@ -12,8 +12,9 @@ import (
 
 	"klogfs/internal/base/csvtext"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/reset"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // readPlan adds the offsets of --from-file, in the format of --export: topic, partition, offset. If there are several groups,
@@ -85,7 +86,7 @@ func isBlankOrHeader(row []string) bool {
 
 type planRow struct {
 	group  string
-	tp     logstore.TopicPartition
+	tp     naming.TopicPartition
 	offset int64
 }
 
@@ -108,12 +109,12 @@ func parsePlanRow(row []csvtext.Field, groups []string) (r planRow, err error) {
 	if err1 != nil || err2 != nil {
 		return r, fmt.Errorf(": partition and offset must be numbers in plain digits, not %.40q and %.40q", row[1].Text, row[2].Text)
 	}
-	r.tp = logstore.TopicPartition{Topic: row[0].Text, Partition: int32(number)}
+	r.tp = naming.TopicPartition{Topic: row[0].Text, Partition: int32(number)}
 	r.offset = offset
 	if !row[0].Quoted { // people write spaces after commas, and no topic has any
 		r.tp.Topic = strings.TrimSpace(r.tp.Topic)
 	}
-	if err := logstore.ValidateTopic(r.tp.Topic); err != nil {
+	if err := layout.ValidateTopic(r.tp.Topic); err != nil {
 		return r, fmt.Errorf(": %w", err)
 	}
 	return r, nil

@@ -14,9 +14,10 @@ import (
 
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/reset"
-	"klogfs/logstore"
+	"klogfs/logstore/groups"
 )
 
 // resetRules are the flags that choose new offsets.
@@ -104,7 +105,7 @@ func warnOfMembers(c *cli.Context, p *reset.Plan) {
 func newOffsets(c *cli.Context, p *reset.Plan) (rows []newOffset, _ error) {
 	for _, name := range p.Groups() {
 		committed, err := source.CommittedOffsets(c.Context, p.Source, name)
-		if errors.Is(err, logstore.ErrUnknownGroup) {
+		if errors.Is(err, groups.ErrUnknownGroup) {
 			suggestion := suggestGroup(c, p.Source, name)
 			if suggestion != "" && c.Bool("execute") {
 				warn(c, "creating the new group %q%s", name, suggestion)
@@ -144,30 +145,30 @@ func printNewOffsets(c *cli.Context, rows []newOffset, groups int) error {
 
 // planReset returns the new offsets that the flags ask for.
 func planReset(c *cli.Context, s source.Source) (*reset.Plan, error) {
-	outside := &outsideLog{c: c, partitions: map[logstore.TopicPartition]bool{}}
+	outside := &outsideLog{c: c, partitions: map[naming.TopicPartition]bool{}}
 	defer outside.warnOfRest()
 	rule, err := parseResetRule(c, s, outside)
 	if err != nil {
 		return nil, err
 	}
-	groups, err := groupsToChange(c, s)
+	names, err := groupsToChange(c, s)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range groups {
+	for _, name := range names {
 		if !utf8.ValidString(name) {
-			return nil, fmt.Errorf("%q: %w: it is not UTF-8", name, logstore.ErrInvalidGroup)
+			return nil, fmt.Errorf("%q: %w: it is not UTF-8", name, groups.ErrInvalidGroup)
 		}
 	}
 	p := &reset.Plan{Source: s, Moved: outside.moved}
 	switch {
-	case len(groups) == 0:
+	case len(names) == 0:
 		return p, nil
 	case c.IsSet("from-file"):
-		return p, readPlan(c, p, groups)
+		return p, readPlan(c, p, names)
 	}
 	partitions, err := selectedPartitions(c, s)
-	for _, name := range groups {
+	for _, name := range names {
 		if err == nil {
 			err = p.AddGroup(c.Context, name, partitions, rule)
 		}
@@ -217,7 +218,7 @@ func utcTimeFlag(c *cli.Context, flag string, now time.Time) (int64, error) {
 }
 
 // selectedPartitions returns the partitions given with --topic, or nil for --all-topics.
-func selectedPartitions(c *cli.Context, s source.Source) ([]logstore.TopicPartition, error) {
+func selectedPartitions(c *cli.Context, s source.Source) ([]naming.TopicPartition, error) {
 	if c.Bool("all-topics") == c.IsSet("topic") {
 		return nil, usage("give --topic or --all-topics")
 	}

@@ -14,12 +14,14 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/logdir"
 )
 
 // hint adds advice to an error returned by opening a store.
 func hint(err error) error {
 	switch {
-	case errors.Is(err, logstore.ErrLocked):
+	case errors.Is(err, disk.ErrLocked):
 		return fmt.Errorf("%w: stop that process, or mount with --read-only", err)
 	case errors.Is(err, logstore.ErrCacheDir):
 		return fmt.Errorf("%w: choose a directory you own for --cache-dir", err)
@@ -62,10 +64,10 @@ func userName(id uint32) string {
 
 // hintUseMount is like hint, for commands that have the flag --mount.
 func hintUseMount(err error) error {
-	if errors.Is(err, logstore.ErrNotLogDir) {
+	if errors.Is(err, logdir.ErrNotLogDir) {
 		return fmt.Errorf("%w; if it is a mount point, mount it first; klogfs topic create --log-dirs creates a store", err)
 	}
-	if errors.Is(err, logstore.ErrLocked) {
+	if errors.Is(err, disk.ErrLocked) {
 		return fmt.Errorf("%w: if it is mounted, use --mount MOUNTPOINT", err)
 	}
 	return hint(err)

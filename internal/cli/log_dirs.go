@@ -14,9 +14,9 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/remote"
-	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
 
@@ -180,7 +180,7 @@ func ownLogDirs(s source.Source, has func(topic string) bool) (b remote.BrokerDi
 		dir := cluster.LogDir{Path: strings.TrimSuffix(path, "/")}
 		for _, log := range logs {
 			if location.Show(log.LogDir) == dir.Path {
-				tp := logstore.TopicPartition{Topic: log.Topic, Partition: log.Partition}
+				tp := naming.TopicPartition{Topic: log.Topic, Partition: log.Partition}
 				dir.Logs = append(dir.Logs, cluster.StoredLog{TopicPartition: tp, Bytes: log.Bytes})
 			}
 		}

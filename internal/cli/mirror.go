@@ -31,7 +31,9 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
 
@@ -336,11 +338,11 @@ func mirrorError(c *cli.Context, err error) error {
 		return errors.New("stopped before the mirror had caught up: the same command continues")
 	case errors.Is(err, context.Canceled):
 		return nil
-	case errors.Is(err, logstore.ErrNotMirror), errors.Is(err, logstore.ErrNotLogDir), errors.Is(err, syscall.ENOTDIR):
+	case errors.Is(err, logstore.ErrNotMirror), errors.Is(err, logdir.ErrNotLogDir), errors.Is(err, syscall.ENOTDIR):
 		return fmt.Errorf("%w: give a new or empty %s", err, target)
 	case errors.Is(err, cluster.ErrOtherCluster), errors.Is(err, mirror.ErrRebuilt):
 		return fmt.Errorf("%w: the copy is kept; to follow this cluster, give a new %s", err, target)
-	case errors.Is(err, logstore.ErrLocked):
+	case errors.Is(err, disk.ErrLocked):
 		return fmt.Errorf("%w: only one mirror can write to a directory", err)
 	case errors.Is(err, partition.ErrOffline):
 		return fmt.Errorf("%w: check the disk, and start the mirror again", err)

@@ -24,6 +24,7 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"
 )
 
@@ -80,7 +81,7 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 	}
 	opts.Background = true
 	opened, err := openSource(c, from, source.Options{Options: opts}, hint)
-	for start := time.Now(); errors.Is(err, logstore.ErrLocked) && c.Bool("wait-for-lock") && time.Since(start) < timeout; {
+	for start := time.Now(); errors.Is(err, disk.ErrLocked) && c.Bool("wait-for-lock") && time.Since(start) < timeout; {
 		time.Sleep(interval)
 		opened, err = openSource(c, from, source.Options{Options: opts}, hint)
 	}
@@ -219,7 +220,7 @@ func checkCreate(c *cli.Context, dirs []string) error {
 		return nil // opening it fails, and a new store is no way out
 	}
 	return fmt.Errorf("%s is %w: it is missing or empty; if it is on another disk, mount that first; --create makes a new store there",
-		dirs[i], logstore.ErrNotLogDir)
+		dirs[i], logdir.ErrNotLogDir)
 }
 
 // checkParents returns an error if the parent of a log directory is missing. Then the

@@ -11,13 +11,17 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/load"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
 )
 
 func produceCommand() *cli.Command {
@@ -121,7 +125,7 @@ func produceAction(c *cli.Context) error {
 			chosen.AvroJSON = c.Bool("avro-json")
 			return chosen
 		}
-		tp := logstore.TopicPartition{Topic: topic}
+		tp := naming.TopicPartition{Topic: topic}
 		opts.Syntax.Encoder = schemas.NewEncoder(tp, choice("key"), choice("value"))
 		opts.HasSubject = func(subject string) (bool, error) {
 			latest, err := schemas.Latest(subject, tp)
@@ -143,7 +147,7 @@ func checkOwn(from open.Address) error {
 		case err != nil:
 			return err
 		case kind == logdir.Foreign, kind == logdir.Mirror:
-			return fmt.Errorf("%s belongs to a Kafka broker or a mirror: %w", dir, logstore.ErrReadOnly)
+			return fmt.Errorf("%s belongs to a Kafka broker or a mirror: %w", dir, partition.ErrReadOnly)
 		}
 	}
 	return nil
@@ -153,11 +157,11 @@ func checkOwn(from open.Address) error {
 func explainProduce(err error, from open.Address, topic string) error {
 	name := usertext.ShellPath(from.String())
 	_, isLine := errors.AsType[*load.LineError](err)
-	switch tp, notPartition := logstore.ParseTopicPartition(topic); {
-	case isLine && errors.Is(err, logstore.ErrTooLarge):
+	switch tp, notPartition := layout.ParseTopicPartition(topic); {
+	case isLine && errors.Is(err, produce.ErrTooLarge):
 		return fmt.Errorf("%w; write smaller records, or raise that limit with klogfs topic alter", err)
 	case isLine:
-	case errors.Is(err, logstore.ErrReadOnly):
+	case errors.Is(err, partition.ErrReadOnly):
 		return fmt.Errorf("%w: give the cluster's address, or a store that is mounted without --read-only", err)
 	case errors.Is(err, logstore.ErrUnknownTopic):
 		err = fmt.Errorf("unknown topic %s: create it with klogfs topic create %s --topic %s", topic, name, usertext.ShellWord(topic))

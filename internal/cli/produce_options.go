@@ -21,6 +21,8 @@ import (
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 // produceOptions checks the flags of produce. It returns those for the source apart.
@@ -28,7 +30,7 @@ func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, 
 	opts = load.Options{DryRun: c.Bool("dry-run"), AnyCodec: !c.IsSet("compression")}
 	opts.FormatIsDefault = !c.IsSet("format") && !c.Bool("json")
 	store = logstore.Options{MustExist: true, ReadOnly: opts.DryRun}
-	store.Isolation = logstore.ReadUncommitted // the newest records show how others write, also behind an open transaction
+	store.Isolation = txn.ReadUncommitted // the newest records show how others write, also behind an open transaction
 	if store.Compression, err = batch.ParseCodec(c.String("compression")); err != nil {
 		return opts, store, usage("-z %q is not one of none, gzip, snappy, lz4, zstd", c.String("compression"))
 	}
@@ -144,7 +146,7 @@ func produceArguments(c *cli.Context) (from open.Address, topic string, files []
 	case len(rest) == 0:
 		return from, "", nil, usage("TOPIC is missing")
 	}
-	if err := logstore.ValidateTopic(rest[0]); err != nil {
+	if err := layout.ValidateTopic(rest[0]); err != nil {
 		return from, "", nil, usage("%v; the topic comes before the files", err)
 	}
 	return from, rest[0], rest[1:], nil
@@ -156,7 +158,7 @@ func flaggedTopic(c *cli.Context) (string, error) {
 	if source.IsPattern(topic) || strings.Contains(topic, ",") {
 		return "", usage("--topic %q: produce stores in one topic, so give its name", topic)
 	}
-	if err := logstore.ValidateTopic(topic); err != nil {
+	if err := layout.ValidateTopic(topic); err != nil {
 		return "", usage("--topic: %v", err)
 	}
 	return topic, nil

@@ -84,7 +84,7 @@ func formatFlag() cli.Flag {
 func jsonlFlag() cli.Flag { return boolFlag("json", "the same as --format jsonl") }
 
 // parseFormat returns the format that --format or --json names.
-func parseFormat(c *cli.Context) (logstore.Format, error) {
+func parseFormat(c *cli.Context) (format.Format, error) {
 	if c.Bool("json") {
 		if c.IsSet("format") && c.String("format") != format.JSONL.String() {
 			return 0, usage("--json means --format jsonl, so it can't be combined with --format %q", c.String("format"))

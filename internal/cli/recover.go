@@ -21,6 +21,7 @@ import (
 	"klogfs/internal/daemon"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -137,7 +138,7 @@ func damagedLogs(ctx context.Context, c *cli.Context, dirs []string) ([]string, 
 // recoverOnce opens a store, waits until all logs are open, and closes it.
 func recoverOnce(ctx context.Context, c *cli.Context, dirs []string, log *slog.Logger, discard bool) (recovered, error) {
 	s, err := logstore.Open(dirs, logstore.Options{Log: log, Background: true, MustExist: true, ByHand: true})
-	if errors.Is(err, logstore.ErrLocked) {
+	if errors.Is(err, disk.ErrLocked) {
 		return recovered{}, fmt.Errorf("%w: if it is mounted, unmount it first", err)
 	}
 	if err != nil {
@@ -161,7 +162,7 @@ func recoverOnce(ctx context.Context, c *cli.Context, dirs []string, log *slog.L
 			report.Corrected += d.Corrected
 		}
 	}
-	if err := s.Close(); err != nil && !errors.Is(err, logstore.ErrOffline) {
+	if err := s.Close(); err != nil && !errors.Is(err, partition.ErrOffline) {
 		return report, err
 	}
 	return report, nil

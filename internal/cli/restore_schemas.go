@@ -10,9 +10,10 @@ import (
 
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // restoreSchemaFlags returns the flags with which a restore compares schemas.
@@ -29,7 +30,7 @@ func restoreSchemaFlags() []cli.Flag {
 func restoreSchemaOptions(c *cli.Context, out io.Writer, clusterID string) (restore.SchemaOptions, error) {
 	opts := restore.SchemaOptions{Topic: c.String("schemas-topic"), Ignore: c.Bool("ignore-schemas"), Cluster: clusterArguments(c)}
 	opts.Target = registryArguments(c) + opts.Cluster
-	if err := logstore.ValidateTopic(opts.Topic); err != nil {
+	if err := layout.ValidateTopic(opts.Topic); err != nil {
 		return opts, usage("--schemas-topic: %v", err)
 	}
 	// The restore reports failures itself. A cache would hide what the registry has now.
@@ -38,7 +39,7 @@ func restoreSchemaOptions(c *cli.Context, out io.Writer, clusterID string) (rest
 	if server != nil {
 		find := askServer(server)
 		opts.Registry = func(ctx context.Context, id schema.ID, topic string) (*schema.Schema, error) {
-			return find(ctx, id, logstore.TopicPartition{Topic: topic})
+			return find(ctx, id, naming.TopicPartition{Topic: topic})
 		}
 	}
 	return opts, err

@@ -17,11 +17,12 @@ import (
 	"klogfs/internal/base/userdir"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/client"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/schema/schemafile"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 const (
@@ -58,7 +59,7 @@ func flagNames(flags []cli.Flag) (names []string) {
 // newRegistry returns the registry for these flags.
 func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, error) {
 	opts.Topic = c.String("schemas-topic")
-	if err := logstore.ValidateTopic(opts.Topic); err != nil {
+	if err := layout.ValidateTopic(opts.Topic); err != nil {
 		return nil, usage("--schemas-topic: %v", err)
 	}
 	for _, rule := range trimmedValues(c, "decode") {
@@ -82,7 +83,7 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 	if server != nil {
 		opts.Finders = []registry.Finder{askServer(server)}
 		opts.LastResort = server.OldCopy
-		opts.Latest = func(ctx context.Context, subject string, tp logstore.TopicPartition) (schema.Lookup, error) {
+		opts.Latest = func(ctx context.Context, subject string, tp naming.TopicPartition) (schema.Lookup, error) {
 			return server.Latest(ctx, subject, tp.Topic)
 		}
 	}
@@ -143,7 +144,7 @@ func registryClient(c *cli.Context, log *slog.Logger, cacheDir string, clusterID
 }
 
 func askServer(server *client.Client) registry.Finder {
-	return func(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
+	return func(ctx context.Context, id schema.ID, tp naming.TopicPartition) (*schema.Schema, error) {
 		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(registryTimeout))
 		defer cancel()
 		s, err := server.FindFor(ctx, id, tp.Topic)

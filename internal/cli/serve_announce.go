@@ -11,8 +11,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/serve"
-	"klogfs/logstore/layout"
 )
 
 // servingPrefix starts the last line that announceServer prints. The first listener's address follows.
@@ -97,7 +97,7 @@ func warnOfLeaderless(c *cli.Context, st *serve.Status) {
 		message := lackRecords
 		if slices.Contains(st.Offline, name) {
 			message = canNotRead
-		} else if strings.HasPrefix(name, layout.GroupsTopic+"-") {
+		} else if strings.HasPrefix(name, naming.GroupsTopic+"-") {
 			message = lackCommits
 		}
 		found[message] = append(found[message], name)

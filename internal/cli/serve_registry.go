@@ -9,13 +9,13 @@ import (
 
 	"klogfs/internal/serve"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // registryAddress returns the address of --registry-listen. Without a host, it has that of the first --listen.
 func registryAddress(c *cli.Context, first listenAddress) (a listenAddress, err error) {
 	a.schemasTopic = c.String("schemas-topic")
-	if err := logstore.ValidateTopic(a.schemasTopic); err != nil {
+	if err := layout.ValidateTopic(a.schemasTopic); err != nil {
 		return a, usage("--schemas-topic: %v", err)
 	}
 	a.isWritable = c.Bool("registry-write") || c.Bool("temporary") && !c.IsSet("registry-write")

@@ -105,7 +105,7 @@ func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
 }
 
 func hintCreate(err error, dirs []string) error {
-	if (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, logdir.IsUnused) {
+	if (errors.Is(err, logdir.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, logdir.IsUnused) {
 		return fmt.Errorf("%w; if it is on another disk, mount that first; --create makes a new store there, and --temporary needs no LOGDIR", err)
 	}
 	return err
@@ -137,7 +137,7 @@ func checkStateDir(stateDir string, dirs []string) error {
 
 // serveHint adds advice to an error of opening the directories.
 func serveHint(err error) error {
-	switch locked := errors.Is(err, logstore.ErrLocked); {
+	switch locked := errors.Is(err, disk.ErrLocked); {
 	case locked && errors.Is(err, source.ErrStateDir):
 		return fmt.Errorf("%w: give each klogfs serve a --state-dir of its own", err)
 	case errors.Is(err, source.ErrStateDir):

@@ -23,6 +23,7 @@ import (
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/logdir"
 )
 
 const sourceGroup = "In place of SOURCE"
@@ -180,7 +181,7 @@ func openSource(c *cli.Context, from open.Address, opts source.Options, advise f
 func openToRead(c *cli.Context, from open.Address, opts source.Options) (source.Source, error) {
 	opts.ReadOnly, opts.MustExist = true, true
 	s, err := openSource(c, from, opts, hint)
-	if from.LogDirs != nil && (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) {
+	if from.LogDirs != nil && (errors.Is(err, logdir.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) {
 		return nil, fmt.Errorf("%w; %s needs %s", err, c.Command.Name, formsOf(c))
 	}
 	if dirs, ok := s.(*local.Store); ok && err == nil && opts.Log == nil { // otherwise the log has shown them

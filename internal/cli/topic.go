@@ -11,6 +11,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 func topicCommand() *cli.Command {
@@ -130,7 +131,7 @@ func withTopics(c *cli.Context, action func(source.Source) error) error {
 		return usage("--replication-factor %d is not between 1 and %d", replicas, math.MaxInt16)
 	}
 	opts := source.Options{Replicas: int16(replicas)}
-	opts.Isolation = logstore.ReadUncommitted // a topic with an open transaction is neither small nor dead
+	opts.Isolation = txn.ReadUncommitted // a topic with an open transaction is neither small nor dead
 	// Only --log-dirs creates a store: an empty directory as the argument may be a mount point whose mount is down.
 	opts.MustExist = c.Command.Name != "create" || c.NArg() > 0
 	opts.ReadOnly = c.Command.Name == "list" || c.Command.Name == "describe"

@@ -10,11 +10,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/glance"
 	"klogfs/internal/source/remote"
-	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
 
@@ -112,7 +112,7 @@ func (t *measuredTopic) addRecords(c *cli.Context, log source.State) {
 
 func (t *measuredTopic) addNewest(ms int64, cause error, bad *unknowns) {
 	switch {
-	case errors.Is(cause, logstore.ErrNoRecord):
+	case errors.Is(cause, layout.ErrNoRecord):
 	case cause != nil:
 		bad.add(cause)
 		t.lacksNewest, t.NewestTimestamp = true, nil
@@ -122,15 +122,15 @@ func (t *measuredTopic) addNewest(ms int64, cause error, bad *unknowns) {
 }
 
 // partitionSizes returns the bytes of one replica of each partition of some topics. With an error, it returns those that it knows.
-func partitionSizes(c *cli.Context, s source.Source, has func(topic string) bool) (map[logstore.TopicPartition]int64, error) {
+func partitionSizes(c *cli.Context, s source.Source, has func(topic string) bool) (map[naming.TopicPartition]int64, error) {
 	if live, isCluster := s.(*remote.Store); isCluster {
 		return live.LeaderSizes(c.Context, has)
 	}
-	sizes := map[logstore.TopicPartition]int64{}
+	sizes := map[naming.TopicPartition]int64{}
 	if len(s.Info().LogDirs) > 0 {
 		logs, err := s.(source.Keeper).LogSizes(has)
 		for _, log := range logs {
-			sizes[logstore.TopicPartition{Topic: log.Topic, Partition: log.Partition}] = log.Bytes
+			sizes[naming.TopicPartition{Topic: log.Topic, Partition: log.Partition}] = log.Bytes
 		}
 		return sizes, err
 	}
@@ -144,7 +144,7 @@ func partitionSizes(c *cli.Context, s source.Source, has func(topic string) bool
 }
 
 // sampleMountedCluster returns the ends and sizes of all partitions. It returns none for log directories and their mount.
-func sampleMountedCluster(c *cli.Context, s source.Source) (map[logstore.TopicPartition]activity.Partition, error) {
+func sampleMountedCluster(c *cli.Context, s source.Source) (map[naming.TopicPartition]activity.Partition, error) {
 	if len(s.Info().LogDirs) > 0 {
 		return nil, nil
 	}
@@ -152,9 +152,9 @@ func sampleMountedCluster(c *cli.Context, s source.Source) (map[logstore.TopicPa
 	if err != nil {
 		return nil, err
 	}
-	all := map[logstore.TopicPartition]activity.Partition{}
+	all := map[naming.TopicPartition]activity.Partition{}
 	for _, p := range sample.Partitions {
-		all[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}] = p
+		all[naming.TopicPartition{Topic: p.Topic, Partition: p.Number}] = p
 	}
 	return all, nil
 }

@@ -16,6 +16,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // Defaults of the flags.
@@ -172,7 +173,7 @@ func warmMounted(s *logstore.Store, opts logstore.WarmOptions, log *slog.Logger)
 	start := time.Now()
 	resident, err := s.Warm(context.Background(), opts)
 	switch {
-	case errors.Is(err, logstore.ErrClosed):
+	case errors.Is(err, layout.ErrClosed):
 	case err != nil:
 		log.Warn("loading into the page cache failed", slog.Any("cause", err))
 	default:

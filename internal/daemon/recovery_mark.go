@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/base/system"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
@@ -28,7 +29,7 @@ func MarkRecovered(store *logstore.Store, log *slog.Logger) (closeStore func() e
 	go func() {
 		defer close(done)
 		for _, p := range store.Partitions() {
-			if errors.Is(p.AwaitReady(context.Background()), logstore.ErrClosed) {
+			if errors.Is(p.AwaitReady(context.Background()), layout.ErrClosed) {
 				return
 			}
 		}

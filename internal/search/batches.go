@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 // Batches divides the output of a search into batches. Each has the records of one partition, and the partitions take turns.
@@ -18,7 +18,7 @@ type Batches struct {
 // A Batch has the selected records of a partition from the offset From up to, but not including, Next. It is empty only if no
 // record is selected up to the end of the log.
 type Batch struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	From, Next, Records int64
 }
 

@@ -9,17 +9,19 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
+	"klogfs/logstore/view"
 )
 
 // anyTracker takes all commits.
 type anyTracker struct{}
 
-func (anyTracker) Start(context.Context, map[logstore.TopicPartition]int64) error { return nil }
-func (anyTracker) Track(logstore.TopicPartition) func(int, int64)                 { return func(int, int64) {} }
+func (anyTracker) Start(context.Context, map[naming.TopicPartition]int64) error { return nil }
+func (anyTracker) Track(naming.TopicPartition) func(int, int64)                 { return func(int, int64) {} }
 
 type printedBatch struct {
 	search.Batch
@@ -73,7 +75,7 @@ func TestBatchesModel(t *testing.T) {
 
 func checkTurns(t *testing.T, all []printedBatch) {
 	t.Helper()
-	turns := map[logstore.TopicPartition]int{}
+	turns := map[naming.TopicPartition]int{}
 	var order []int
 	for _, b := range all {
 		turns[b.TopicPartition]++
@@ -145,7 +147,7 @@ func TestNoEmptyBatchBeforeFailure(t *testing.T) {
 // Records that are deleted during the search are reported, also if the batch behind them ends within a part.
 func TestBatchBehindDeletedRecords(t *testing.T) {
 	fake := newFake(newLog(0, testbatch.Values(t, 5, 0, "a", "b", "c")))
-	src := &wrapper{Source: fake, read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+	src := &wrapper{Source: fake, read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
 		part, err := log.Read(ctx, only, size)
 		if only.To > 5 {
 			part.LogStart = 5

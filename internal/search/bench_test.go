@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/search"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // orders returns logs with JSON values, and their size. The partitions take turns in time.
@@ -38,13 +39,13 @@ func BenchmarkSearch(b *testing.B) {
 		src := openDirs(b, writeDir(b, logs...), logstore.Options{})
 		for _, c := range []struct {
 			name, grep string
-			format     logstore.Format
+			format     format.Format
 			found      int64
 		}{
-			{"rare", `"c4242"`, logstore.FormatValues, 6},
-			{"dense", "paid", logstore.FormatValues, 85_334},
-			{"values", "", logstore.FormatValues, 256_000},
-			{"jsonl", "", logstore.FormatJSONL, 256_000},
+			{"rare", `"c4242"`, format.Values, 6},
+			{"dense", "paid", format.Values, 85_334},
+			{"values", "", format.Values, 256_000},
+			{"jsonl", "", format.JSONL, 256_000},
 		} {
 			b.Run(fmt.Sprintf("%s/partitions=%d", c.name, partitions), func(b *testing.B) {
 				opts := allValues()

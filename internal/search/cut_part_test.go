@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/view"
 )
 
 // openInLongLog returns a running broker whose log is too long to be searched for transactions first. The first one is open
@@ -43,7 +44,7 @@ func TestPartsBehindOpenTransaction(t *testing.T) {
 // If the transaction is committed just after a part has ended at it, the output must not go on with the next part.
 func TestCommitAfterCutPart(t *testing.T) {
 	b, src, end := openInLongLog(t)
-	read := func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
+	read := func(ctx context.Context, log source.Reader, only view.Selection, _ int) (source.Part, error) {
 		part, err := log.Read(ctx, only, 1)
 		if err != nil || only.From > 100 || part.Next <= 100 {
 			return part, err

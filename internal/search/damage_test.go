@@ -20,7 +20,9 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/txn"
+	"klogfs/logstore/view"
 )
 
 // txnLog returns three segments with a committed and an aborted transaction. Each value is "v" and the offset.
@@ -39,8 +41,8 @@ func txnLog(t *testing.T) testLog {
 }
 
 // viewText returns the values in the view of a mount, up to the first error.
-func viewText(p *logstore.Partition, only logstore.Selection) (string, error) {
-	r := p.Select(logstore.FormatValues, only).Open()
+func viewText(p *logstore.Partition, only view.Selection) (string, error) {
+	r := p.Select(format.Values, only).Open()
 	defer r.Close()
 	var text strings.Builder
 	for {
@@ -69,7 +71,7 @@ func TestDamage(t *testing.T) {
 			for kind, damaged := range map[string][]byte{"flipped": flipped, "zeroed": zeroed} {
 				fixture.WriteFile(t, path, damaged)
 				t.Run(fmt.Sprint(header(whole).BaseOffset, "/", kind, at), func(t *testing.T) {
-					for _, isolation := range []txn.Isolation{logstore.ReadUncommitted, logstore.ReadCommitted} {
+					for _, isolation := range []txn.Isolation{txn.ReadUncommitted, txn.ReadCommitted} {
 						checkDamage(t, dir, isolation, false)
 						checkDamage(t, dir, isolation, true)
 					}
@@ -83,11 +85,11 @@ func TestDamage(t *testing.T) {
 func checkDamage(t *testing.T, dir string, isolation txn.Isolation, skip bool) {
 	t.Helper()
 	all := lines("v0 v1 v2 v3 v4 v5 v7 v8 v9 v10 v11 v12 v14 v15 v16 v17 v18 v19 v20 v21")
-	if isolation == logstore.ReadCommitted {
+	if isolation == txn.ReadCommitted {
 		all = strings.Replace(all, "v11\nv12\n", "", 1)
 	}
 	store := teststore.Open(t, dir, logstore.Options{ReadOnly: true, Isolation: isolation, SkipCorrupt: skip, Config: denseIndexes()})
-	want, viewErr := viewText(teststore.Partition(t, store, "t-0"), logstore.Everything())
+	want, viewErr := viewText(teststore.Partition(t, store, "t-0"), view.Everything())
 	for _, c := range []struct{ part, memory int }{{1 << 20, 0}, {1, 0}, {200, 0}, {1 << 20, 1}} {
 		opts := allValues()
 		opts.SkipCorrupt, opts.Memory = skip, int64(c.memory)
@@ -116,7 +118,7 @@ func TestZeroedMarker(t *testing.T) {
 	l, opts := txnLog(t), allValues()
 	clear(l.segments[1][2][20 : batch.HeaderSize-1])
 	opts.SkipCorrupt = true
-	r := run(t, openDirs(t, writeDir(t, l), logstore.Options{Isolation: logstore.ReadCommitted}), opts)
+	r := run(t, openDirs(t, writeDir(t, l), logstore.Options{Isolation: txn.ReadCommitted}), opts)
 	if !strings.HasSuffix(r.text, lines("v10 v14 v15 v16 v17 v18 v19 v20 v21")) || r.reports == nil || r.err != nil {
 		t.Errorf("%+v", r)
 	}
@@ -190,7 +192,7 @@ func TestSegmentsChange(t *testing.T) {
 					}
 				}
 				var once sync.Once
-				src := &wrapper{Source: local.New(store), read: func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
+				src := &wrapper{Source: local.New(store), read: func(ctx context.Context, log source.Reader, only view.Selection, _ int) (source.Part, error) {
 					part, err := log.Read(ctx, only, 500)
 					batches := part.Batches
 					part.Batches = func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
@@ -208,7 +210,7 @@ func TestSegmentsChange(t *testing.T) {
 					return part, err
 				}}
 				r := run(t, src, allValues())
-				all, kept := testbatch.Lines(0, records, "v"), teststore.Text(t, p, logstore.FormatValues)
+				all, kept := testbatch.Lines(0, records, "v"), teststore.Text(t, p, format.Values)
 				others := slices.DeleteFunc(r.reports, func(report string) bool { return strings.Contains(report, "were deleted") })
 				if r.err != nil || len(others) > 0 || kept == all || !isSubsequence(r.text, all) || !isSubsequence(kept, r.text) {
 					t.Errorf("%+v, and the log has kept %q", r, kept)

@@ -14,6 +14,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 // brokerDir is the log directory of a broker that creates and deletes the partition t-0.
@@ -103,7 +104,7 @@ func TestFollowBrokersDir(t *testing.T) {
 func TestTruncationDuringSearch(t *testing.T) {
 	d := brokerDir{t, writeDir(t, evenLog(t, 0, 3, 1, 0, "a"))}
 	src := openDirs(t, d.path, logstore.Options{})
-	run(t, &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+	run(t, &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
 		d.write(1, "a")
 		_, _ = src.Watch(source.Topics{"*"}).Logs(ctx) // makes the store notice, as a failed read does
 		return log.Read(ctx, only, size)

@@ -17,6 +17,10 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 var (
@@ -56,11 +60,11 @@ func TestErrorsOfPartitions(t *testing.T) {
 		{"read", fakeLog{readErr: syscall.EIO}, true, untilError, search.ErrIncomplete, []string{"input/output"}},
 		{"batch", fakeLog{batchErr: syscall.EIO}, true, untilError, search.ErrIncomplete, []string{"input/output"}},
 		{"lookup", fakeLog{lookupErr: syscall.EIO}, true, onlyB, search.ErrIncomplete, []string{"input/output"}},
-		{"deleted", fakeLog{batchErr: logstore.ErrDeleted}, false, untilError, search.ErrIncomplete, []string{"deleted"}},
+		{"deleted", fakeLog{batchErr: layout.ErrDeleted}, false, untilError, search.ErrIncomplete, []string{"deleted"}},
 		{"damage", fakeLog{batchErr: errDamaged}, false, untilError, search.ErrIncomplete, []string{"--on-corrupt=skip"}},
 		{"skipped damage", fakeLog{batchErr: errDamaged}, true, "a0 b0 a1 b1 b2 a3 b3", nil, []string{": skipped"}},
 		{"damage that hides the next offset", fakeLog{readErr: errDamaged}, true, untilError, search.ErrIncomplete, []string{batch.ErrCRC.Error()}},
-		{"lost end", fakeLog{err: logstore.ErrLost}, false, untilError[:12] + "a2 b2 a3 b3", search.ErrIncomplete, []string{"--on-corrupt=skip"}},
+		{"lost end", fakeLog{err: partition.ErrLost}, false, untilError[:12] + "a2 b2 a3 b3", search.ErrIncomplete, []string{"--on-corrupt=skip"}},
 		{"unavailable", fakeLog{err: errAway}, false, onlyB, search.ErrIncomplete, []string{"t-0 is not available"}},
 		{"unavailable in a lookup", fakeLog{lookupErr: errAway}, false, "", errAway, nil},
 		{"unavailable in a read", fakeLog{readErr: errAway}, false, "a0 b0 a1", errAway, nil},
@@ -84,7 +88,7 @@ func TestErrorFreesMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		src := newFake(evenLog(t, 0, 100, 1, 1000, "late"), evenLog(t, 1, 1, 1, 0, "early"))
 		src.logs[0].failAt, src.logs[0].batchErr = 2, syscall.EIO
-		slow := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
+		slow := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only view.Selection, _ int) (source.Part, error) {
 			if log == src.logs[1] {
 				synctest.Wait()
 			}
@@ -172,10 +176,10 @@ func TestDeletedDuringSearch(t *testing.T) {
 	store := teststore.Open(t, t.TempDir(), logstore.Options{})
 	p := teststore.NewTopic(t, store, "t", nil)
 	for _, value := range strings.Fields("a b c") {
-		_, err := p.Append(logstore.ProducerRecord{Value: []byte(value)})
+		_, err := p.Append(format.ProducerRecord{Value: []byte(value)})
 		must(t, errors.Join(err, p.Roll()))
 	}
-	src := &wrapper{Source: local.New(store), read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+	src := &wrapper{Source: local.New(store), read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
 		if _, err := p.DeleteRecords(2); err != nil {
 			return source.Part{}, err
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search/where"
-	"klogfs/logstore"
 )
 
 // failures counts the records of which nobody knows whether they match.
@@ -29,7 +29,7 @@ type failureCount struct {
 }
 
 type failure struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	offset, timestamp int64
 	// cause is a text, because the error may refer to an input that is used again.
 	cause string

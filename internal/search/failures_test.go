@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/search/where"
 	"klogfs/internal/test/testbatch"
-	"klogfs/logstore"
 )
 
 // positives returns options that select positive numbers, and fail on other text.
@@ -39,11 +39,11 @@ func TestWhereFailureIsAnError(t *testing.T) {
 }
 
 // readOffsets is a search.Tracker that keeps the largest offset of each partition.
-type readOffsets map[logstore.TopicPartition]int64
+type readOffsets map[naming.TopicPartition]int64
 
-func (readOffsets) Start(context.Context, map[logstore.TopicPartition]int64) error { return nil }
+func (readOffsets) Start(context.Context, map[naming.TopicPartition]int64) error { return nil }
 
-func (o readOffsets) Track(tp logstore.TopicPartition) func(int, int64) {
+func (o readOffsets) Track(tp naming.TopicPartition) func(int, int64) {
 	return func(_ int, next int64) { o[tp] = max(o[tp], next) }
 }
 

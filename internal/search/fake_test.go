@@ -11,9 +11,11 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 // fakeSource has logs in memory. It uses all freedom that source.Reader allows. It makes no system calls, so it works with
@@ -31,7 +33,7 @@ type fakeSource struct {
 
 type fakeLog struct {
 	src *fakeSource
-	logstore.TopicPartition
+	naming.TopicPartition
 	start   int64
 	batches [][]byte
 	// odd makes parts end anywhere, also within a batch or a gap.
@@ -86,7 +88,7 @@ func (l *fakeLog) OffsetForTime(_ context.Context, timestamp int64) (int64, erro
 			return r.Offset, nil
 		}
 	}
-	return 0, logstore.ErrNoRecord
+	return 0, layout.ErrNoRecord
 }
 
 func (*fakeLog) ReadAhead(context.Context, int) {}
@@ -95,7 +97,7 @@ func (*fakeLog) OpenTransactions(_ context.Context, of source.State, _ int64) (s
 	return source.OpenTransactions{End: of.End}, nil
 }
 
-func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
+func (l *fakeLog) Read(_ context.Context, only view.Selection, size int) (source.Part, error) {
 	first := sort.Search(len(l.batches), func(i int) bool { return header(l.batches[i]).LastOffset() >= only.From })
 	part, last := source.Part{Next: only.From}, first
 	rng := rand.New(rand.NewPCG(uint64(only.From), uint64(l.Partition)))

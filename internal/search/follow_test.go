@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 func following() search.Options {
@@ -100,7 +101,7 @@ func TestFollowThroughFailures(t *testing.T) {
 		{"long absence", func(l *fakeLog) *error { return &l.err }, errAway, pause(), away, []string{"waiting for it"}},
 		{"lookup", func(l *fakeLog) *error { return &l.lookupErr }, errAway, pause(), away, []string{"waiting for it"}},
 		{"read", func(l *fakeLog) *error { return &l.readErr }, errAway, pause(), first, []string{"waiting for it"}},
-		{"moved to another directory", func(l *fakeLog) *error { return &l.batchErr }, logstore.ErrDeleted, nil, first, []string{"deleted"}},
+		{"moved to another directory", func(l *fakeLog) *error { return &l.batchErr }, layout.ErrDeleted, nil, first, []string{"deleted"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

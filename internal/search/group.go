@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 )
 
 // A Group makes each partition start at the offset that a consumer group has committed, or else at its log start offset.
 type Group struct {
 	Name    string
-	Offsets map[logstore.TopicPartition]int64
+	Offsets map[naming.TopicPartition]int64
 	// ChoosesTopics is set if Options.Topics are those of the group. Some of them may be missing, because commits outlast a topic.
 	ChoosesTopics bool
 	// IsOfBroker is set if the source is a broker's disk. A broker deletes the commits of a deleted topic, so other brokers have
@@ -32,7 +32,7 @@ func (g *Group) Topics() (topics source.Topics) {
 }
 
 // startAtCommit is for the partitions of the first round. A later one is new, or was created again, so no commit applies to it.
-func (s *Search) startAtCommit(at *position, tp logstore.TopicPartition) {
+func (s *Search) startAtCommit(at *position, tp naming.TopicPartition) {
 	if s.opts.Group != nil {
 		at.from, at.mustCheckCommit = s.opts.Group.Offsets[tp]
 	}
@@ -50,7 +50,7 @@ func (s *Search) reportGroup(parts []source.State) {
 func (s *Search) reportAbsent(parts []source.State) {
 	g := s.opts.Group
 	var uncommitted, missing []error
-	exists := make(map[logstore.TopicPartition]bool, len(parts))
+	exists := make(map[naming.TopicPartition]bool, len(parts))
 	for _, p := range s.watcher.all {
 		exists[p.TopicPartition] = true
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/search/match"
 	"klogfs/internal/source"
@@ -20,6 +21,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -101,14 +103,14 @@ func must(tb testing.TB, err error) {
 
 // A testLog describes a partition.
 type testLog struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	start    int64
 	segments [][][]byte // the batches of each segment
 }
 
 // newLog returns partition n of the topic t, with one segment.
 func newLog(n int, batches ...[]byte) testLog {
-	return testLog{TopicPartition: logstore.TopicPartition{Topic: "t", Partition: int32(n)}, segments: [][][]byte{batches}}
+	return testLog{TopicPartition: naming.TopicPartition{Topic: "t", Partition: int32(n)}, segments: [][][]byte{batches}}
 }
 
 func header(b []byte) *batch.Header {
@@ -155,7 +157,7 @@ type wrapper struct {
 	// look is called before each call of Logs.
 	look func()
 	// read is called in place of the Read of a log.
-	read func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error)
+	read func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error)
 }
 
 type wrappedLog struct {
@@ -179,13 +181,13 @@ func (w *wrapper) Logs(ctx context.Context) ([]source.State, error) {
 	return parts, err
 }
 
-func (l wrappedLog) Read(ctx context.Context, only logstore.Selection, size int) (source.Part, error) {
+func (l wrappedLog) Read(ctx context.Context, only view.Selection, size int) (source.Part, error) {
 	return l.w.read(ctx, l.Reader, only, size)
 }
 
 // withParts returns a source whose parts have about size bytes.
 func withParts(src source.Source, size int) source.Source {
-	return &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
+	return &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only view.Selection, _ int) (source.Part, error) {
 		return log.Read(ctx, only, size)
 	}}
 }

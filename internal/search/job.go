@@ -14,14 +14,14 @@ import (
 	"klogfs/internal/schema"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/view"
 )
 
 // A job finds the lines for a range of offsets of one partition.
 type job struct {
 	s *stream
 	// only has the offsets and the times to search. If the job doesn't get to the offset end, another one continues it.
-	only logstore.Selection
+	only view.Selection
 	end  int64
 	// isAlone is set if the partition has no job before this one. Then it may use the partition's share of the memory.
 	// isTurn is set if the output waits for its first line. Then it doesn't stop before that.

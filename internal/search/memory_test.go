@@ -19,6 +19,8 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // evenLog returns a log whose values are all the same. The timestamp rises by one with each record.
@@ -108,7 +110,7 @@ func TestGraceEndsWaiting(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			fake, opts := newFake(logs...), allValues()
 			opts.Limit, opts.Grace, opts.Filter.Value = 1, c.grace, compile(t, "match")
-			slow := &wrapper{Source: fake, read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+			slow := &wrapper{Source: fake, read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
 				<-time.After(time.Millisecond) // the clock moves only when the merge has nothing to do
 				return log.Read(ctx, only, size)
 			}}
@@ -163,9 +165,9 @@ func TestBytesRead(t *testing.T) {
 	store := teststore.Open(t, dir, logstore.Options{})
 	p, now := teststore.NewTopic(t, store, "t", map[string]string{"segment.bytes": "1048576"}), time.Now().UnixMilli()-records
 	for i := int64(0); i < records; i += 20 {
-		some := make([]logstore.ProducerRecord, 20)
+		some := make([]format.ProducerRecord, 20)
 		for j := range some {
-			some[j] = logstore.ProducerRecord{Timestamp: now + i + int64(j), Value: bytes.Repeat([]byte("x"), size/records)}
+			some[j] = format.ProducerRecord{Timestamp: now + i + int64(j), Value: bytes.Repeat([]byte("x"), size/records)}
 		}
 		_, err := p.Append(some...)
 		must(t, err)

@@ -9,7 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // Offsets selects the same offsets of each partition. The zero value selects all.
@@ -81,7 +81,7 @@ func (r span) offsetAt(ctx context.Context, timestamp int64) (offset int64, err 
 	switch {
 	case timestamp < 0 || batch.IsCorruption(err):
 		return r.LogStartOffset(ctx)
-	case errors.Is(err, logstore.ErrNoRecord):
+	case errors.Is(err, layout.ErrNoRecord):
 		return r.End, nil
 	}
 	return offset, err

@@ -12,9 +12,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/search/match"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
@@ -146,7 +146,7 @@ func mark(f *format.Formatter, text []byte, pattern *match.Pattern) []byte {
 	return marked
 }
 
-func (p *Printer) appendPrefix(dst []byte, tp logstore.TopicPartition, r *batch.Record) []byte {
+func (p *Printer) appendPrefix(dst []byte, tp naming.TopicPartition, r *batch.Record) []byte {
 	const layout = "2006-01-02T15:04:05.000"
 	when := "-"
 	if r.Timestamp >= 0 {

@@ -10,7 +10,7 @@ import (
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 func TestPrinter(t *testing.T) {
@@ -19,12 +19,12 @@ func TestPrinter(t *testing.T) {
 	colors := strings.NewReplacer("«", "\x1b[01;31m", "»", "\x1b[m", "TIME", time.UnixMilli(timestamp).Format("2006-01-02T15:04:05.000"))
 	type printer struct {
 		search.Printer
-		format logstore.Format
+		format format.Format
 	}
-	color := func(f logstore.Format, value string) printer {
+	color := func(f format.Format, value string) printer {
 		return printer{search.Printer{Color: true, Key: compile(t, "e"), Value: compile(t, value)}, f}
 	}
-	values := logstore.FormatValues
+	values := format.Values
 	prefix, escape := printer{search.Printer{Prefix: true}, values}, printer{search.Printer{Escape: true}, values}
 	for _, c := range []struct {
 		name             string
@@ -47,13 +47,13 @@ func TestPrinter(t *testing.T) {
 		{name: "match in binary", printer: color(values, "b"), text: "\xffb\xef", want: "\xff«b»\xef\n"},
 		{name: "escaped match", printer: printer{search.Printer{Color: true, Escape: true, Value: compile(t, "\a")}, values}, text: "a\a", want: `a«\x07»` + "\n"},
 		{name: "mark in the value", printer: color(values, "b"), key: "key", text: "\uFDD0b", want: "\uFDD0b\n"},
-		{name: "mark in the key", printer: color(logstore.FormatTSV, "b"), key: "\uFDD0", text: "b", want: "\uFDD0\t"},
-		{name: "tsv", printer: color(logstore.FormatTSV, "b\t"), key: "key", text: "ab\tc", want: "k«e»y\t" + `a«b\t»c`},
-		{name: "json key", printer: color(logstore.FormatJSONL, "b"), key: "key", want: `"k«e»y"`},
-		{name: "json value", printer: color(logstore.FormatJSONL, `"b`), text: `a"b`, want: `"a«\"b»"`},
-		{name: "base64", printer: color(logstore.FormatJSONL, "b"), text: "\xffb", want: `"/2I="`},
-		{name: "decoded", printer: color(logstore.FormatDecoded, `"a":1`), text: `{"a":1}`, want: `{«"a":1»}`},
-		{name: "internal topic", printer: color(logstore.FormatJSONL, "b"), topic: "__consumer_offsets", text: "abc", want: `"abc"`},
+		{name: "mark in the key", printer: color(format.TSV, "b"), key: "\uFDD0", text: "b", want: "\uFDD0\t"},
+		{name: "tsv", printer: color(format.TSV, "b\t"), key: "key", text: "ab\tc", want: "k«e»y\t" + `a«b\t»c`},
+		{name: "json key", printer: color(format.JSONL, "b"), key: "key", want: `"k«e»y"`},
+		{name: "json value", printer: color(format.JSONL, `"b`), text: `a"b`, want: `"a«\"b»"`},
+		{name: "base64", printer: color(format.JSONL, "b"), text: "\xffb", want: `"/2I="`},
+		{name: "decoded", printer: color(format.Decoded, `"a":1`), text: `{"a":1}`, want: `{«"a":1»}`},
+		{name: "internal topic", printer: color(format.JSONL, "b"), topic: "__consumer_offsets", text: "abc", want: `"abc"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := newLog(3, testbatch.At(t, 7, batch.BuilderOptions{}, func(b *batch.Builder) {

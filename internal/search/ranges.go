@@ -5,8 +5,8 @@ import (
 	"io"
 
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // A Range is the offsets of a log from From up to, but not including, To.
@@ -22,7 +22,7 @@ type Merger struct {
 	Info   source.Info
 	Budget *Budget
 	// Times selects records by their timestamps. Its offsets are ignored.
-	Times logstore.Selection
+	Times view.Selection
 	// Report is called for the damage that is skipped, and for records that were deleted meanwhile.
 	Report func(error)
 }

@@ -12,10 +12,11 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/bucket/objects"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -47,7 +48,7 @@ type position struct {
 const unknown = -1
 
 type positionKey struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	topicID string
 }
 
@@ -249,7 +250,7 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 
 // reportFailure reports why records can't be read, and what follows from that.
 func (s *Search) reportFailure(at *position, err error) {
-	switch damaged := batch.IsCorruption(err) || errors.Is(err, logstore.ErrLost); {
+	switch damaged := batch.IsCorruption(err) || errors.Is(err, partition.ErrLost); {
 	case damaged && s.opts.SkipCorrupt:
 		s.report(at, skipped(err))
 	case s.follows && errors.Is(err, objects.ErrUnavailable): // each partition and each object has its own text for it
@@ -259,7 +260,7 @@ func (s *Search) reportFailure(at *position, err error) {
 		}
 	case s.follows && errors.Is(err, source.ErrUnavailable):
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
-	case s.follows && errors.Is(err, logstore.ErrDeleted):
+	case s.follows && errors.Is(err, layout.ErrDeleted):
 		s.report(at, err)
 	case errors.Is(err, status.ErrIncomplete):
 		s.incomplete = true

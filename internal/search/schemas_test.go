@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
@@ -46,7 +47,7 @@ func TestDecodedFilters(t *testing.T) {
 	store, opts := schemaStore(t)
 	registerColors(t, store)
 	p, header := teststore.Partition(t, store, "t-0"), []batch.RecordHeader{{Key: []byte("h"), Value: []byte("yes")}}
-	for _, records := range [][]logstore.ProducerRecord{
+	for _, records := range [][]format.ProducerRecord{
 		{{Value: []byte(red)}, {Key: []byte(red), Value: []byte(blue), Headers: header}}, // offsets 0 and 1
 		{{Value: []byte("RED")}, {Value: []byte("x")}},
 		{{Key: []byte("RED"), Value: []byte("x")}, {Value: []byte(unknownID)}, {Key: []byte(blue), Value: []byte("RED")}, {Value: []byte(red), Headers: header}},
@@ -98,7 +99,7 @@ func TestDecodedFilters(t *testing.T) {
 // TestPlainSearchNeedsNoSchemas checks that no schema is looked up for a field that no pattern looks at, or whose bytes match.
 func TestPlainSearchNeedsNoSchemas(t *testing.T) {
 	store, opts := schemaStore(t)
-	finder := func(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
+	finder := func(context.Context, schema.ID, naming.TopicPartition) (*schema.Schema, error) {
 		t.Error("a schema was looked up")
 		return nil, schema.ErrNotFound
 	}
@@ -119,7 +120,7 @@ func TestFollowGetsSchema(t *testing.T) {
 	opts.Follow = true
 	var current func() format.Schemas
 	schemas := opts.Schemas
-	opts.Schemas = registryFunc(func(tp logstore.TopicPartition) func() format.Schemas {
+	opts.Schemas = registryFunc(func(tp naming.TopicPartition) func() format.Schemas {
 		current = schemas.For(tp)
 		return current
 	})
@@ -135,6 +136,6 @@ func TestFollowGetsSchema(t *testing.T) {
 }
 
 // registryFunc implements format.Registry.
-type registryFunc func(logstore.TopicPartition) func() format.Schemas
+type registryFunc func(naming.TopicPartition) func() format.Schemas
 
-func (f registryFunc) For(tp logstore.TopicPartition) func() format.Schemas { return f(tp) }
+func (f registryFunc) For(tp naming.TopicPartition) func() format.Schemas { return f(tp) }

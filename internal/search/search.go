@@ -13,10 +13,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search/match"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // Options say what a search finds, and how it prints that.
@@ -35,7 +36,7 @@ type Options struct {
 	Grace  *time.Duration
 	Filter Filter
 	// Format is that of the lines.
-	Format logstore.Format
+	Format format.Format
 	// Schemas may be nil.
 	Schemas format.Registry
 	// Printer formats the records. If it is nil, they are only counted.
@@ -68,7 +69,7 @@ type Search struct {
 	watcher *partitionWatcher
 	info    source.Info
 	opts    Options
-	times   logstore.Selection
+	times   view.Selection
 	// horizon is the timestamp at which a partition ends.
 	horizon  int64
 	skippers []match.Skipper
@@ -110,7 +111,7 @@ type Search struct {
 	// skipped has the messages of reportSkipped.
 	skipped map[string]bool
 	// tracked has the positions that the Tracker knows. truncated is set once the log of one has lost records.
-	tracked   map[logstore.TopicPartition]*position
+	tracked   map[naming.TopicPartition]*position
 	truncated error
 	// splitWarnings are about the keys that Latest has found in several partitions.
 	splitWarnings []error
@@ -131,9 +132,9 @@ func New(from source.Source, opts Options, out io.Writer) *Search {
 
 func newSearch(info source.Info, opts Options, budget *Budget) *Search {
 	s := &Search{
-		info: info, opts: opts, budget: budget, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
+		info: info, opts: opts, budget: budget, times: view.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
 		readers: semaphore.NewWeighted(int64(info.Readers)), fetches: newFetchLimit(info),
-		positions: map[positionKey]*position{}, tracked: map[logstore.TopicPartition]*position{}, skipped: map[string]bool{},
+		positions: map[positionKey]*position{}, tracked: map[naming.TopicPartition]*position{}, skipped: map[string]bool{},
 	}
 	s.cutsFetches = s.gainsFromCutting()
 	s.times.Since, s.times.Before = opts.Since, opts.Until

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
@@ -150,7 +151,7 @@ func (s selection) reads(l testLog) bool {
 }
 
 type recordPlace struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	offset int64
 }
 

@@ -21,6 +21,8 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/txn"
+	"klogfs/logstore/view"
 )
 
 // evenSource returns partitions whose records take turns. Each value is its timestamp, and has a batch of its own.
@@ -60,7 +62,7 @@ func TestTailReadsLittle(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var offsets atomic.Int64
 			src := &wrapper{Source: evenSource(t, c.partitions, c.records)}
-			src.read = func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+			src.read = func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
 				part, err := log.Read(ctx, only, size)
 				offsets.Add(min(part.Next, only.To) - only.From)
 				return part, err
@@ -92,7 +94,7 @@ func TestTailAndDamage(t *testing.T) {
 	}
 	fixture.WriteFile(t, segmentPath(dir, l, 9), segment)
 	const after = "v16\nv17\nv18\nv19\nv20\nv21\n"
-	src, opts := openDirs(t, dir, logstore.Options{Isolation: logstore.ReadCommitted}), allValues()
+	src, opts := openDirs(t, dir, logstore.Options{Isolation: txn.ReadCommitted}), allValues()
 	opts.Tail = new(int64(6))
 	run(t, src, opts).check(t, after, nil)
 	opts.Tail = new(int64(7))
@@ -205,7 +207,7 @@ func TestWhereDecodes(t *testing.T) {
 func TestEndlessWhereEndsWithTheContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	src := &wrapper{Source: evenSource(t, 1, 3), read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+	src := &wrapper{Source: evenSource(t, 1, 3), read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
 		defer cancel()
 		return log.Read(ctx, only, size)
 	}}
@@ -224,7 +226,7 @@ func TestLatestDuringCompaction(t *testing.T) {
 	}
 	passes := 0
 	opts.Latest = true
-	cleaned := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+	cleaned := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
 		if only.From == 0 {
 			if passes++; passes == 2 {
 				src.logs[0].batches = slices.Delete(src.logs[0].batches, 1, 2)

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"fmt"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 )
 
 // A Tracker learns which records are in which bytes of the output.
 type Tracker interface {
 	// Start gets the offsets at which some partitions begin, before their first lines. An error ends the search.
-	Start(ctx context.Context, offsets map[logstore.TopicPartition]int64) error
+	Start(ctx context.Context, offsets map[naming.TopicPartition]int64) error
 	// Track returns a function that is called before each record of a partition goes to the output, with the size of its text, and
 	// the offset after it. The size is 0 for offsets that have no selected record.
-	Track(tp logstore.TopicPartition) func(size int, next int64)
+	Track(tp naming.TopicPartition) func(size int, next int64)
 }
 
 func (s *Search) tracker() Tracker {
@@ -49,7 +49,7 @@ func (s *Search) printTracked(ctx context.Context, parts []source.State, spans [
 
 // track tells the tracker of the partitions whose start has become known.
 func (s *Search) track(ctx context.Context, parts []source.State) error {
-	starts := map[logstore.TopicPartition]int64{}
+	starts := map[naming.TopicPartition]int64{}
 	for _, p := range parts {
 		at := s.positions[positionKey{p.TopicPartition, p.TopicID}]
 		earlier := s.tracked[p.TopicPartition]
@@ -75,14 +75,14 @@ func (s *Search) track(ctx context.Context, parts []source.State) error {
 }
 
 // stopAtTruncation ends the search after this look. It moves the group back, because other records will get the lost offsets.
-func (s *Search) stopAtTruncation(tp logstore.TopicPartition, at *position, end int64) {
+func (s *Search) stopAtTruncation(tp naming.TopicPartition, at *position, end int64) {
 	s.truncated = fmt.Errorf("%s has lost offsets %d to %d, which group %q has read, as after a restore or an unclean election: "+
 		"run the command again to read the records that replace them", tp, end, at.next-1, s.opts.Group.Name)
 	at.advance(0, end)
 }
 
 // deletedError tells that the offsets from first to last are gone.
-func (s *Search) deletedError(tp logstore.TopicPartition, first, last int64) error {
+func (s *Search) deletedError(tp naming.TopicPartition, first, last int64) error {
 	err := fmt.Errorf("%s: offsets %d to %d were deleted before the search got there", tp, first, last)
 	if s.tracker() != nil {
 		err = fmt.Errorf("%w: %w", err, s.opts.Group.missed(last-first+1))

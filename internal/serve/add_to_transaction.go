@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -44,12 +45,12 @@ func (c *conn) addPartitions(req kmsg.Request, want kmsg.AddPartitionsToTxnReque
 	producer := transactions.Producer{TransactionalID: want.TransactionalID, ID: want.ProducerID, Epoch: want.ProducerEpoch}
 	answered := kmsg.AddPartitionsToTxnResponseTransaction{TransactionalID: want.TransactionalID}
 	topics := c.source.Catalog(false)
-	var added []logstore.TopicPartition
+	var added []naming.TopicPartition
 	var code int16
 	for _, t := range want.Topics {
 		topic := kmsg.AddPartitionsToTxnResponseTransactionTopic{Topic: t.Topic}
 		for _, number := range t.Partitions {
-			tp := logstore.TopicPartition{Topic: t.Topic, Partition: number}
+			tp := naming.TopicPartition{Topic: t.Topic, Partition: number}
 			p := kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{Partition: number, ErrorCode: c.code(c.mayAdd(topics, tp))}
 			switch {
 			case p.ErrorCode != 0:
@@ -74,7 +75,7 @@ func (c *conn) addPartitions(req kmsg.Request, want kmsg.AddPartitionsToTxnReque
 }
 
 // mayAdd returns an error if a client can't add a partition to a transaction.
-func (c *conn) mayAdd(topics *source.Catalog, tp logstore.TopicPartition) error {
+func (c *conn) mayAdd(topics *source.Catalog, tp naming.TopicPartition) error {
 	if c.mayChange(tp.Topic) != nil {
 		return kerr.TopicAuthorizationFailed // as a broker answers for an internal topic
 	}
@@ -91,11 +92,11 @@ func (c *conn) addProduced(req *kmsg.ProduceRequest, topics *source.Catalog) err
 		return nil
 	}
 	var producer transactions.Producer
-	var added []logstore.TopicPartition
+	var added []naming.TopicPartition
 	for _, t := range req.Topics {
 		topic := findTopic(topics, t.Topic, t.TopicID, req.Version >= produceWithTopicIDs)
 		for _, sent := range t.Partitions {
-			tp := logstore.TopicPartition{Topic: topic.name, Partition: sent.Partition}
+			tp := naming.TopicPartition{Topic: topic.name, Partition: sent.Partition}
 			h, err := batch.ParseHeader(sent.Records)
 			if err != nil || !h.Attributes.Transactional() || c.mayAdd(topics, tp) != nil {
 				continue // produce tells what is wrong
@@ -151,6 +152,6 @@ func (c *conn) addOffsets(req kmsg.Request, producer transactions.Producer, grou
 		if err != nil {
 			return err
 		}
-		return c.transactions.Add(producer, []logstore.TopicPartition{tp})
+		return c.transactions.Add(producer, []naming.TopicPartition{tp})
 	})
 }

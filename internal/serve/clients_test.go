@@ -22,13 +22,13 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/serve/sasl"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore/layout"
 )
 
-func partitionOf(t *testing.T, truthFile string) layout.TopicPartition {
+func partitionOf(t *testing.T, truthFile string) naming.TopicPartition {
 	name, _, _ := strings.Cut(strings.TrimSuffix(filepath.Base(truthFile), ".times.jsonl"), ".read_")
 	return teststore.ParsePartition(t, fixture.Directory(strings.TrimSuffix(name, ".jsonl")))
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
 
 // mostMetadata limits the text beside a commit, as a broker's offset.metadata.max.bytes does.
 const mostMetadata = 4096
 
-type commitMap = map[logstore.TopicPartition]groups.Committed
+type commitMap = map[naming.TopicPartition]groups.Committed
 
 // newCommits collects the commits of a request.
 type newCommits struct {
@@ -38,7 +38,7 @@ func (n newCommits) add(topic namedTopic, partition int32, commit groups.Committ
 	if len(commit.Metadata) > mostMetadata {
 		return kerr.OffsetMetadataTooLarge.Code
 	}
-	n.valid[logstore.TopicPartition{Topic: topic.name, Partition: partition}] = commit
+	n.valid[naming.TopicPartition{Topic: topic.name, Partition: partition}] = commit
 	return 0
 }
 
@@ -63,7 +63,7 @@ func (c *conn) offsetCommit(req *kmsg.OffsetCommitRequest) kmsg.Response {
 	code = cmp.Or(code, c.groupCode(err))
 	for i, t := range resp.Topics {
 		for j, p := range t.Partitions {
-			_, ok := stored[logstore.TopicPartition{Topic: req.Topics[i].Topic, Partition: p.Partition}]
+			_, ok := stored[naming.TopicPartition{Topic: req.Topics[i].Topic, Partition: p.Partition}]
 			if !ok {
 				t.Partitions[j].ErrorCode = cmp.Or(p.ErrorCode, code)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -34,7 +35,7 @@ func TestNewOffsetWithoutRoomHoldsUpNoOther(t *testing.T) {
 	checkValues(t, commit(1, 0), "ErrorCode", "[0]")
 	var err error
 	for i := int32(0); i < 1000 && err == nil; i++ {
-		err = s.source.Commit(group, commitMap{logstore.TopicPartition{Topic: "u", Partition: i}: {}})
+		err = s.source.Commit(group, commitMap{naming.TopicPartition{Topic: "u", Partition: i}: {}})
 	}
 	if !errors.Is(err, coordinator.ErrNoRoom) {
 		t.Fatalf("the room isn't full: %v", err)

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/groups"
 )
 
 // mayDeleteOffsets returns an error if clients can't delete groups or their offsets.
@@ -35,7 +36,7 @@ func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
 // deleteGroup deletes the commits of a group without members, which may have none.
 func (c *conn) deleteGroup(name string) error {
 	err := c.writer.DeleteOffsets(name)
-	if _, kept := c.groups.Kept(name); kept && errors.Is(err, logstore.ErrUnknownGroup) {
+	if _, kept := c.groups.Kept(name); kept && errors.Is(err, groups.ErrUnknownGroup) {
 		return nil
 	}
 	return err
@@ -81,12 +82,12 @@ func (c *conn) deleteOffsets(req *kmsg.OffsetDeleteRequest, subscribed map[strin
 	if err != nil {
 		return nil, err
 	}
-	var deleted []logstore.TopicPartition
+	var deleted []naming.TopicPartition
 	topics := c.source.Catalog(false)
 	for _, t := range req.Topics {
 		answered := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
 		for _, want := range t.Partitions {
-			tp := logstore.TopicPartition{Topic: t.Topic, Partition: want.Partition}
+			tp := naming.TopicPartition{Topic: t.Topic, Partition: want.Partition}
 			_, err := findLog(topics.ByName[t.Topic], want.Partition)
 			if _, committed := commits[tp]; subscribed[t.Topic] {
 				err = kerr.GroupSubscribedToTopic

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 func (c *conn) deleteTopics(req *kmsg.DeleteTopicsRequest) kmsg.Response {
@@ -53,7 +53,7 @@ func (c *conn) deleteRecords(req *kmsg.DeleteRecordsRequest) kmsg.Response {
 		answered := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic}
 		for _, want := range whileWanted(c, t.Partitions) {
 			p := kmsg.DeleteRecordsResponseTopicPartition{Partition: want.Partition}
-			start, err := c.deleteBefore(logstore.TopicPartition{Topic: t.Topic, Partition: want.Partition}, want.Offset)
+			start, err := c.deleteBefore(naming.TopicPartition{Topic: t.Topic, Partition: want.Partition}, want.Offset)
 			if p.LowWatermark = start; err != nil {
 				p.LowWatermark = -1
 			}
@@ -66,7 +66,7 @@ func (c *conn) deleteRecords(req *kmsg.DeleteRecordsRequest) kmsg.Response {
 }
 
 // deleteBefore deletes records, and returns the new log start offset.
-func (c *conn) deleteBefore(tp logstore.TopicPartition, offset int64) (int64, error) {
+func (c *conn) deleteBefore(tp naming.TopicPartition, offset int64) (int64, error) {
 	_, err := c.topicToChange(tp.Topic)
 	if err := cmp.Or(err, c.mayDelete(kerr.PolicyViolation)); err != nil {
 		return 0, err

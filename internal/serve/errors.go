@@ -23,6 +23,9 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
 	"klogfs/logstore/txn"
 )
 
@@ -80,9 +83,9 @@ var codes = []struct {
 	err  error
 	code *kerr.Error
 }{
-	{logstore.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
-	{logstore.ErrDeleted, kerr.UnknownTopicOrPartition},
-	{logstore.ErrClosed, kerr.NotLeaderForPartition},
+	{partition.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
+	{layout.ErrDeleted, kerr.UnknownTopicOrPartition},
+	{layout.ErrClosed, kerr.NotLeaderForPartition},
 	{logstore.ErrUnknownTopic, kerr.UnknownTopicOrPartition},
 	{status.ErrIncomplete, kerr.TopicAuthorizationFailed}, // after other codes, consumers try again for ever
 
@@ -90,18 +93,18 @@ var codes = []struct {
 	{txn.ErrProducerFenced, kerr.InvalidProducerEpoch},
 	{txn.ErrInvalidTxnState, kerr.InvalidTxnState},
 	{config.ErrInvalidTimestamp, kerr.InvalidTimestamp},
-	{logstore.ErrInvalidRecord, kerr.InvalidRecord},
-	{logstore.ErrInvalidBatch, kerr.InvalidRecord},
-	{logstore.ErrTooLarge, kerr.MessageTooLarge},
+	{config.ErrInvalidRecord, kerr.InvalidRecord},
+	{txn.ErrInvalidBatch, kerr.InvalidRecord},
+	{produce.ErrTooLarge, kerr.MessageTooLarge},
 	{coordinator.ErrNoRoom, kerr.InvalidCommitOffsetSize},
 
 	{logstore.ErrTopicExists, kerr.TopicAlreadyExists},
-	{logstore.ErrInvalidTopic, kerr.InvalidTopicException},
-	{logstore.ErrNameTooLong, kerr.InvalidTopicException},
-	{logstore.ErrInvalidConfig, kerr.InvalidConfig},
-	{logstore.ErrNotDeletable, kerr.PolicyViolation},
-	{logstore.ErrInvalidGroup, kerr.InvalidGroupID},
-	{logstore.ErrUnknownGroup, kerr.GroupIDNotFound},
+	{layout.ErrInvalidTopic, kerr.InvalidTopicException},
+	{layout.ErrNameTooLong, kerr.InvalidTopicException},
+	{config.ErrInvalidConfig, kerr.InvalidConfig},
+	{partition.ErrNotDeletable, kerr.PolicyViolation},
+	{groups.ErrInvalidGroup, kerr.InvalidGroupID},
+	{groups.ErrUnknownGroup, kerr.GroupIDNotFound},
 	{groups.ErrNotConsumerGroup, kerr.GroupIDNotFound},
 	{source.ErrActiveGroup, kerr.NonEmptyGroup},
 
@@ -112,7 +115,7 @@ var codes = []struct {
 	{transactions.ErrFenced, kerr.InvalidProducerEpoch},
 	{transactions.ErrInvalidState, kerr.InvalidTxnState},
 
-	{logstore.ErrOffline, kerr.KafkaStorageError},
+	{partition.ErrOffline, kerr.KafkaStorageError},
 }
 
 // code returns Kafka's code for an error. A client learns nothing but that code, so it logs an error that the source hasn't.
@@ -167,7 +170,7 @@ func (c *conn) groupCode(err error) int16 {
 		return kerr.InvalidGroupID.Code
 	case errors.Is(err, groups.ErrNotConsumerGroup):
 		return kerr.GroupIDNotFound.Code
-	case errors.Is(err, logstore.ErrTooLarge), errors.Is(err, coordinator.ErrNoRoom):
+	case errors.Is(err, produce.ErrTooLarge), errors.Is(err, coordinator.ErrNoRoom):
 		code = kerr.InvalidCommitOffsetSize
 	case isOutage(err):
 		code = kerr.CoordinatorLoadInProgress // clients try again

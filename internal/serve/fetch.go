@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )
 
@@ -27,7 +27,7 @@ const (
 type fetched struct {
 	source.Fetched
 	log  source.StoredLog
-	tp   logstore.TopicPartition
+	tp   naming.TopicPartition
 	from int64
 	code int16
 	// diverging is set if the client has records that the log doesn't.
@@ -155,9 +155,9 @@ func fetchFrom(t *source.StoredTopic, want *kmsg.FetchRequestTopicPartition, r s
 	if err := f.log.CheckComplete(); err != nil {
 		return f, err
 	}
-	f.tp, f.from = logstore.TopicPartition{Topic: t.Name, Partition: want.Partition}, r.Offset
+	f.tp, f.from = naming.TopicPartition{Topic: t.Name, Partition: want.Partition}, r.Offset
 	f.Fetched, err = f.log.Fetch(r)
-	if err != nil && !errors.Is(err, logstore.ErrOffsetOutOfRange) {
+	if err != nil && !errors.Is(err, partition.ErrOffsetOutOfRange) {
 		return f, err
 	}
 	if fenced := checkEpoch(want.CurrentLeaderEpoch, f.LogState); fenced != nil {

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // A response begins with its size. So if a cleaner or retention takes a segment away before it is sent, all that the server
@@ -33,7 +33,7 @@ func (h *heldFiles) hold(all []fetched) {
 			continue
 		}
 		h.turns.end()
-		if errors.Is(err, logstore.ErrDeleted) { // sending reports other errors
+		if errors.Is(err, layout.ErrDeleted) { // sending reports other errors
 			f.Fetched = source.Fetched{LogState: f.LogState, Stable: f.Stable, Next: f.from}
 		}
 	}

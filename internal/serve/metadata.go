@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/space"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
 )
@@ -133,10 +134,10 @@ func (c *conn) describeCluster(req *kmsg.DescribeClusterRequest) kmsg.Response {
 }
 
 func (c *conn) describeLogDirs(req *kmsg.DescribeLogDirsRequest) kmsg.Response {
-	wanted := map[layout.TopicPartition]bool{}
+	wanted := map[naming.TopicPartition]bool{}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			wanted[layout.TopicPartition{Topic: t.Topic, Partition: p}] = true
+			wanted[naming.TopicPartition{Topic: t.Topic, Partition: p}] = true
 		}
 	}
 	resp, paths := kmsg.NewPtrDescribeLogDirsResponse(), c.source.Info().LogDirs
@@ -150,7 +151,7 @@ func (c *conn) describeLogDirs(req *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	}
 	for _, t := range c.source.Catalog(false).Topics {
 		for i, log := range t.Logs {
-			if req.Topics != nil && !wanted[layout.TopicPartition{Topic: t.Name, Partition: int32(i)}] {
+			if req.Topics != nil && !wanted[naming.TopicPartition{Topic: t.Name, Partition: int32(i)}] {
 				continue
 			}
 			if _, err := stateOf(log, -1, false); err != nil {

@@ -9,6 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/txn"
 )
 
 // A broker takes some batches that break the format's rules (LogValidator), so clients that send them exist. A log
@@ -25,7 +26,7 @@ func (c *conn) appendSent(p *logstore.Partition, h *batch.Header, sent []byte) (
 	sent = sent[:h.Size()]
 	if h.Attributes&logAttributes != 0 {
 		if !batch.VerifyCRC(sent, h) {
-			return partition.AppendInfo{}, fmt.Errorf("%w: %w", logstore.ErrInvalidBatch, batch.ErrCRC)
+			return partition.AppendInfo{}, fmt.Errorf("%w: %w", txn.ErrInvalidBatch, batch.ErrCRC)
 		}
 		binary.BigEndian.PutUint16(sent[attributesAt:], uint16(h.Attributes&^logAttributes))
 		batch.SetMaxTimestamp(sent, h.MaxTimestamp) // for the checksum

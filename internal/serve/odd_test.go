@@ -11,7 +11,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/test/oddinput"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // TestOddInput runs the tables that package interop confirms with a broker.
@@ -43,7 +43,7 @@ func TestRenumberedBatch(t *testing.T) {
 			t.Fatalf("%+v", got)
 		}
 	}
-	if got := teststore.Text(t, s.partition("t-0"), logstore.FormatValues); got != strings.Repeat("a\n", count) {
+	if got := teststore.Text(t, s.partition("t-0"), format.Values); got != strings.Repeat("a\n", count) {
 		t.Errorf("the values are %q", got)
 	}
 }

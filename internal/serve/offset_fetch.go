@@ -8,10 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
-	"klogfs/logstore/layout"
 )
 
 func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
@@ -131,9 +130,9 @@ func mergeTopics(all []kmsg.OffsetFetchRequestGroupTopic) (merged []kmsg.OffsetF
 
 // groupCommits has the commits of a group.
 type groupCommits struct {
-	stored map[logstore.TopicPartition]groups.Committed
+	stored map[naming.TopicPartition]groups.Committed
 	// pending has the partitions for which the client must wait until a transaction has ended.
-	pending map[logstore.TopicPartition]bool
+	pending map[naming.TopicPartition]bool
 }
 
 func (c *conn) readCommits(group string, stable bool) (commits groupCommits, err error) {
@@ -150,7 +149,7 @@ func (c *conn) readCommits(group string, stable bool) (commits groupCommits, err
 // hasAll reports whether each wanted partition has a commit. A request that names no topics wants all of the group's topics.
 func (g groupCommits) hasAll(wanted []kmsg.OffsetFetchRequestGroupTopic, topics *source.Catalog, byID bool) bool {
 	has := func(topic string, partition int32) bool {
-		_, committed := g.stored[logstore.TopicPartition{Topic: topic, Partition: partition}]
+		_, committed := g.stored[naming.TopicPartition{Topic: topic, Partition: partition}]
 		return committed
 	}
 	if wanted == nil {
@@ -190,7 +189,7 @@ func (g groupCommits) topics(topics *source.Catalog, byID bool) (all []kmsg.Offs
 
 func (c *conn) answerCommit(g groupCommits, topic namedTopic, partition int32) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.OffsetFetchResponseGroupTopicPartition{Partition: partition, Offset: -1, LeaderEpoch: -1, Metadata: new("")}
-	tp := logstore.TopicPartition{Topic: topic.name, Partition: partition}
+	tp := naming.TopicPartition{Topic: topic.name, Partition: partition}
 	commit, committed := g.stored[tp]
 	switch {
 	case topic.checkID() != nil:
@@ -211,7 +210,7 @@ func (c *conn) committedEpoch(topic namedTopic, partition int32, commit groups.C
 	log, _ := topic.findLog(partition)
 	state, err := stateOf(log, -1, false)
 	reached := err == nil && commit.LeaderEpoch <= state.Epoch
-	if reached || !c.mayBeForOtherReplica(logstore.TopicPartition{Topic: topic.name, Partition: partition}, commit) {
+	if reached || !c.mayBeForOtherReplica(naming.TopicPartition{Topic: topic.name, Partition: partition}, commit) {
 		return commit.LeaderEpoch
 	}
 	return -1
@@ -219,7 +218,7 @@ func (c *conn) committedEpoch(topic namedTopic, partition int32, commit groups.C
 
 // mayBeForOtherReplica reports whether a commit may come from reading another copy of its partition. A store has such
 // commits only if it has adopted them with a broker's logs.
-func (c *conn) mayBeForOtherReplica(tp logstore.TopicPartition, commit groups.Committed) bool {
+func (c *conn) mayBeForOtherReplica(tp naming.TopicPartition, commit groups.Committed) bool {
 	if c.writer == nil {
 		return true
 	}
@@ -227,6 +226,6 @@ func (c *conn) mayBeForOtherReplica(tp logstore.TopicPartition, commit groups.Co
 	if err != nil {
 		return true
 	}
-	topic, _ := p.Files().Shared.Topic(layout.GroupsTopic)
+	topic, _ := p.Files().Shared.Topic(naming.GroupsTopic)
 	return topic.Adopted && commit.Timestamp < c.started.UnixMilli()
 }

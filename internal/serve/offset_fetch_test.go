@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
 )
 
 // withoutCommitsOf returns a broker's disk, and another one to which it has moved a group's partition of __consumer_offsets.
@@ -22,7 +22,7 @@ func withoutCommitsOf(t *testing.T, group string) (disk, other string) {
 	disk = fixture.Unpack(t, "logs")
 	other = t.TempDir()
 	const partitions = 4
-	name := fmt.Sprint(layout.GroupsTopic, "-", coordinator.PartitionFor(group, partitions))
+	name := fmt.Sprint(naming.GroupsTopic, "-", coordinator.PartitionFor(group, partitions))
 	if err := os.Rename(filepath.Join(disk, name), filepath.Join(other, name)); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -87,7 +87,7 @@ func (c *conn) listOffset(log source.StoredLog, want *kmsg.ListOffsetsRequestTop
 	if err == nil && offset < end {
 		p.Offset, p.Timestamp, p.LeaderEpoch = offset, timestamp, log.EpochAt(offset)
 	}
-	if errors.Is(err, logstore.ErrNoRecord) {
+	if errors.Is(err, layout.ErrNoRecord) {
 		return nil
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
@@ -96,7 +97,7 @@ func (c *conn) producedTo(req *kmsg.ProduceRequest, topic namedTopic, number int
 	if req.Acks < -1 || req.Acks > 1 {
 		return nil, refuse(kerr.InvalidRequiredAcks, "acks is %d, but must be all, 1 or 0", req.Acks)
 	}
-	p, err := c.writer.FindPartition(logstore.TopicPartition{Topic: topic.name, Partition: number})
+	p, err := c.writer.FindPartition(naming.TopicPartition{Topic: topic.name, Partition: number})
 	if err == nil && topic.byID && c.source.Catalog(false).ByID[topic.stored.ID] == nil {
 		return nil, kerr.UnknownTopicID // the partition is of a new topic with the same name
 	}

@@ -15,10 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
 
@@ -76,7 +78,7 @@ func TestProduceWithEachCodec(t *testing.T) {
 		}
 		want = append(want, value+"\n")
 	}
-	if got := teststore.Text(t, s.partition("new-0"), logstore.FormatValues); got != strings.Join(want, "") {
+	if got := teststore.Text(t, s.partition("new-0"), format.Values); got != strings.Join(want, "") {
 		t.Errorf("the values are %q", got)
 	}
 	producers := map[int64]bool{}
@@ -106,8 +108,8 @@ func TestRefusedBatches(t *testing.T) {
 		want *kerr.Error
 	}{
 		"unknown topic":       {produceRequest("other", 1, good), kerr.UnknownTopicOrPartition},
-		"commits":             {produceRequest(layout.GroupsTopic, 1, good), kerr.InvalidTopicException},
-		"transactions":        {produceRequest(layout.TransactionsTopic, 1, good), kerr.InvalidTopicException},
+		"commits":             {produceRequest(naming.GroupsTopic, 1, good), kerr.InvalidTopicException},
+		"transactions":        {produceRequest(naming.TransactionsTopic, 1, good), kerr.InvalidTopicException},
 		"metadata":            {produceRequest(layout.MetadataTopic, 1, good), kerr.InvalidTopicException},
 		"acks":                {produceRequest("t", 2, good), kerr.InvalidRequiredAcks},
 		"no records":          {produceRequest("t", 1, nil), kerr.InvalidRecord},

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/base/metric"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 )
 
 // counters count what has happened since the start.
@@ -26,7 +26,7 @@ type counters struct {
 	mu sync.Mutex
 	// closed counts the connections that the server has closed, by the label of the reason.
 	closed  map[string]int64
-	fetched map[logstore.TopicPartition]activity.Traffic
+	fetched map[naming.TopicPartition]activity.Traffic
 	records int64 // the sum of those in fetched
 }
 
@@ -40,7 +40,7 @@ func (c *counters) close(reason string) {
 }
 
 type partitionTraffic struct {
-	tp logstore.TopicPartition
+	tp naming.TopicPartition
 	activity.Traffic
 }
 
@@ -57,7 +57,7 @@ func (c *counters) addFetched(sent []partitionTraffic) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.fetched == nil {
-		c.fetched = map[logstore.TopicPartition]activity.Traffic{}
+		c.fetched = map[naming.TopicPartition]activity.Traffic{}
 	}
 	for _, t := range sent {
 		old := c.fetched[t.tp]
@@ -116,7 +116,7 @@ func (s *Server) Status() Status {
 				usage = log.Usage()
 			}
 			if st.CorruptBatches += usage.CorruptBatches; usage.Offline {
-				name := logstore.TopicPartition{Topic: t.Name, Partition: int32(i)}.String()
+				name := naming.TopicPartition{Topic: t.Name, Partition: int32(i)}.String()
 				if st.Leaderless = append(st.Leaderless, name); log != nil {
 					st.Offline = append(st.Offline, name)
 				}
@@ -166,7 +166,7 @@ func (s *Server) served() activity.Served {
 	for _, t := range s.source.Catalog(false).Topics {
 		for i, log := range t.Logs {
 			if log != nil && log.Usage().CorruptBatches > 0 {
-				served.Damaged[logstore.TopicPartition{Topic: t.Name, Partition: int32(i)}.String()] = log.Usage().CorruptBatches
+				served.Damaged[naming.TopicPartition{Topic: t.Name, Partition: int32(i)}.String()] = log.Usage().CorruptBatches
 			}
 		}
 	}

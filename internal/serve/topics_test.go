@@ -12,11 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
-	"klogfs/logstore/layout"
 )
 
 // partitionCounts returns the topics that a client is told, as name:partitions.
@@ -54,7 +53,7 @@ func TestCreateTopics(t *testing.T) {
 		{plain("a_b", 1, 1), kerr.InvalidTopicException},
 		{plain("../x", 1, 1), kerr.InvalidTopicException},
 		{plain(strings.Repeat("x", 30_000), 1, 1), kerr.InvalidTopicException},
-		{plain(layout.GroupsTopic, 1, 1), kerr.InvalidTopicException},
+		{plain(naming.GroupsTopic, 1, 1), kerr.InvalidTopicException},
 		{plain("none", 0, 1), kerr.InvalidPartitions},
 		{plain("huge", 10_001, 1), kerr.PolicyViolation},
 		{plain("three", 1, 3), kerr.InvalidReplicationFactor},
@@ -92,7 +91,7 @@ func TestAutoCreateTopics(t *testing.T) {
 			return ask[*kmsg.MetadataResponse](s.dial(), req).Topics[0].ErrorCode
 		}
 		checkCode(t, "a consumer", find(12, false, "read"), kerr.UnknownTopicOrPartition)
-		checkCode(t, "an internal topic", find(12, true, layout.TransactionsTopic), kerr.UnknownTopicOrPartition)
+		checkCode(t, "an internal topic", find(12, true, naming.TransactionsTopic), kerr.UnknownTopicOrPartition)
 		checkCode(t, "an invalid name", find(12, true, "a/b"), kerr.InvalidTopicException)
 		if created := find(12, true, "a.b") == 0 && find(3, false, "old") == 0; created {
 			checkCode(t, "a name that collides", find(12, true, "a_b"), kerr.InvalidTopicException)
@@ -203,7 +202,7 @@ func TestDeleting(t *testing.T) {
 		s.createTopic("t", 1)
 		s.createTopic("u", 1)
 		teststore.Produce(t, s.partition("t-0"), "a", "b")
-		commits := map[logstore.TopicPartition]groups.Committed{{Topic: "t"}: {Offset: 1}, {Topic: "u"}: {}}
+		commits := map[naming.TopicPartition]groups.Committed{{Topic: "t"}: {Offset: 1}, {Topic: "u"}: {}}
 		if err := errors.Join(s.source.Commit("g", commits), s.source.Commit("h", commits)); err != nil {
 			t.Fatal(err)
 		}
@@ -223,7 +222,7 @@ func TestDeleting(t *testing.T) {
 		names, _ := s.source.Groups()
 		byID := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: s.source.Catalog(false).ByName["u"].ID}}}
 		check("topic", ask[*kmsg.DeleteTopicsResponse](w, byID).Topics[0].ErrorCode, kerr.TopicDeletionDisabled)
-		others := ask[*kmsg.DeleteTopicsResponse](w, &kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{layout.GroupsTopic, "none"}}).Topics
+		others := ask[*kmsg.DeleteTopicsResponse](w, &kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{naming.GroupsTopic, "none"}}).Topics
 		checkCode(t, "an internal topic", others[0].ErrorCode, kerr.InvalidTopicException)
 		checkCode(t, "an unknown topic", others[1].ErrorCode, kerr.UnknownTopicOrPartition)
 		got := fmt.Sprint(s.partitionCounts(), " ", s.partition("t-0").LogStartOffset(), len(g), names, s.log.Count("--allow-delete"))
@@ -246,7 +245,7 @@ func TestGroupWithMembersKeepsItsOffsets(t *testing.T) {
 	s.createTopic("read", 1)
 	s.createTopic("former", 1)
 	teststore.Produce(t, s.partition("read-0"), "a")
-	if err := s.source.Commit("g", map[logstore.TopicPartition]groups.Committed{{Topic: "read"}: {}, {Topic: "former"}: {}}); err != nil {
+	if err := s.source.Commit("g", map[naming.TopicPartition]groups.Committed{{Topic: "read"}: {}, {Topic: "former"}: {}}); err != nil {
 		t.Fatal(err)
 	}
 	consume(t, s.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("read"), kgo.DisableAutoCommit()), 1)
@@ -266,7 +265,7 @@ func TestGroupWithMembersKeepsItsOffsets(t *testing.T) {
 func TestNegativeOffsetsAreKept(t *testing.T) {
 	s := startStore(t, Options{AllowDelete: true})
 	s.createTopic("t", 1)
-	if err := s.source.Commit("g", map[logstore.TopicPartition]groups.Committed{{Topic: "t"}: {Offset: -2}}); err != nil {
+	if err := s.source.Commit("g", map[naming.TopicPartition]groups.Committed{{Topic: "t"}: {Offset: -2}}); err != nil {
 		t.Fatal(err)
 	}
 	if got := ask[*kmsg.OffsetFetchResponse](s.dial(), &kmsg.OffsetFetchRequest{Version: 7, Group: "g"}).Topics; len(got) != 1 || got[0].Partitions[0].Offset != -2 {

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/serve/transactions"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
 
@@ -75,7 +75,7 @@ func answeredProducer(p transactions.Producer, code int16) (id int64, epoch int1
 }
 
 // within calls write if a partition is in a producer's open transaction.
-func (c *conn) within(req kmsg.Request, producer transactions.Producer, tp logstore.TopicPartition, write func() error) error {
+func (c *conn) within(req kmsg.Request, producer transactions.Producer, tp naming.TopicPartition, write func() error) error {
 	err := c.transactions.Within(producer, tp, write)
 	if errors.Is(err, transactions.ErrNotAdded) && isFrom(withAbortable, req) {
 		return &refusal{kerr.TransactionAbortable, err.Error()}

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore/layout"
 )
 
 // transactional sends the requests of a transactional producer, for partition 0 of each topic.
@@ -108,7 +108,7 @@ func TestTransactions(t *testing.T) {
 	p := s.transactional("p", time.Minute)
 	checkCode(t, "a commit of nothing", p.end(true), kerr.InvalidTxnState)
 	checkCode(t, "with an unknown topic", p.add("t", "none"), kerr.OperationNotAttempted)
-	checkCode(t, "an internal topic", p.add(layout.GroupsTopic), kerr.TopicAuthorizationFailed)
+	checkCode(t, "an internal topic", p.add(naming.GroupsTopic), kerr.TopicAuthorizationFailed)
 	checkCode(t, "before the transaction", p.write("t", "early"), kerr.InvalidTxnState)
 	checkCode(t, "the first one", cmp.Or(p.add("t"), p.write("t", "a")), nil)
 	checkCode(t, "another partition", p.write("u", "outside"), kerr.InvalidTxnState)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 // A MissingError is the State.Err of each partition that a topic has, but the log directories of a source lack.
@@ -23,7 +23,7 @@ func (e *MissingError) Error() string {
 	}
 	names := make([]string, len(e.Partitions))
 	for i, number := range e.Partitions {
-		names[i] = logstore.TopicPartition{Topic: e.Topic, Partition: number}.String()
+		names[i] = naming.TopicPartition{Topic: e.Topic, Partition: number}.String()
 	}
 	return "the log directories lack " + strings.Join(names, ", ")
 }

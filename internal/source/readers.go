@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"klogfs/internal/source/activity"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
@@ -40,7 +40,7 @@ func Newest(ctx context.Context, p Partition, locate func(context.Context, int64
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
-		case errors.Is(err, logstore.ErrNoRecord):
+		case errors.Is(err, layout.ErrNoRecord):
 			continue
 		case err != nil: // the next offsets probably have the same error, which may take long
 			r.Error = err.Error()

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"klogfs/internal/schema"
-	"klogfs/logstore"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // Schemas returns what a registry needs to find the schemas in a source.
@@ -35,7 +35,7 @@ func schemaLog(s State) schema.Log {
 		truncation *partition.Truncation
 	}
 	read := func(ctx context.Context, from int64, size int) (schema.LogPart, error) {
-		only := logstore.Everything()
+		only := view.Everything()
 		only.From = from
 		only.To = s.End
 		part, err := s.Read(ctx, only, size)

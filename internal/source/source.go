@@ -18,6 +18,7 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
@@ -32,7 +33,7 @@ import (
 type Source interface {
 	Info() Info
 	// Log returns the log of a partition, or ErrUnknownTopic.
-	Log(ctx context.Context, tp logstore.TopicPartition) (Log, error)
+	Log(ctx context.Context, tp naming.TopicPartition) (Log, error)
 	// Watch returns a Watcher to read the logs of some topics, which needn't exist yet.
 	Watch(topics Topics) Watcher
 	Sampler
@@ -104,7 +105,7 @@ type Sampler interface {
 	// Sample returns the state of all partitions. What is wrong with them is part of the sample.
 	Sample(ctx context.Context) (*activity.Sample, error)
 	// Newest returns the beginnings of the last records of a partition, the newest first.
-	Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error)
+	Newest(ctx context.Context, tp naming.TopicPartition) ([]activity.Record, error)
 }
 
 // A TopicAdmin manages topics. For a topic that doesn't exist, its methods return ErrUnknownTopic. If no topic
@@ -129,27 +130,27 @@ type GroupAdmin interface {
 	Groups(ctx context.Context) ([]string, error)
 	// Group returns the offsets that a group has committed, or ErrUnknownGroup. For a group of another kind, the error
 	// also is groups.ErrNotConsumerGroup. A mount tells only the field Offset.
-	Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error)
+	Group(ctx context.Context, name string) (map[naming.TopicPartition]groups.Committed, error)
 	// Members returns which running consumer of a group reads each partition, or ErrMembersUnknown.
-	Members(ctx context.Context, group string) (map[logstore.TopicPartition]Member, error)
+	Members(ctx context.Context, group string) (map[naming.TopicPartition]Member, error)
 	// CommitOffsets commits the next offset that a group will read in some partitions. It returns ErrOffsetOutOfRange
 	// for an offset after the end of a log.
-	CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error
+	CommitOffsets(ctx context.Context, group string, offsets map[naming.TopicPartition]int64) error
 	// DeleteOffsets deletes the offsets that a group has committed for some partitions, or the group if none is given.
 	// It returns ErrUnknownGroup for an offset that wasn't committed.
-	DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error
+	DeleteOffsets(ctx context.Context, group string, partitions ...naming.TopicPartition) error
 }
 
 // A Member is a running consumer.
 type Member = cluster.Member
 
 // CommittedOffsets is like GroupAdmin.Group. It returns ErrUnknownGroup only if a consumer group can get this name.
-func CommittedOffsets(ctx context.Context, s GroupAdmin, group string) (map[logstore.TopicPartition]int64, error) {
+func CommittedOffsets(ctx context.Context, s GroupAdmin, group string) (map[naming.TopicPartition]int64, error) {
 	all, err := s.Group(ctx, group)
 	if errors.Is(err, groups.ErrNotConsumerGroup) {
 		return nil, errors.New(err.Error())
 	}
-	offsets := make(map[logstore.TopicPartition]int64, len(all))
+	offsets := make(map[naming.TopicPartition]int64, len(all))
 	for tp, c := range all {
 		offsets[tp] = c.Offset
 	}

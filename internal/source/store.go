@@ -4,12 +4,14 @@ import (
 	"context"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/record"
+	"klogfs/logstore/view"
 )
 
 // This file declares what a mount needs. Methods that may wait for a cluster take a context.
@@ -25,7 +27,7 @@ type Store interface {
 	ReadsCommitted() bool
 	SkipsCorrupt() bool
 	// Partition finds a partition. It doesn't look for new records, as Partition.Refresh does.
-	Partition(ctx context.Context, tp logstore.TopicPartition) (Partition, error)
+	Partition(ctx context.Context, tp naming.TopicPartition) (Partition, error)
 	// Partitions returns all partitions, sorted by topic and number.
 	Partitions(ctx context.Context) []Partition
 	// PreviewConfig tells what Configure would do with valid changes.
@@ -45,9 +47,9 @@ type TopicStore interface {
 	CreateTopic(ctx context.Context, name string, partitions int32, config map[string]string) error
 	DeleteTopic(ctx context.Context, name string) error
 	// AddPartition adds the next partition to a topic, or creates the topic.
-	AddPartition(ctx context.Context, tp logstore.TopicPartition) error
+	AddPartition(ctx context.Context, tp naming.TopicPartition) error
 	// DeletePartition deletes the last partition of a topic.
-	DeletePartition(ctx context.Context, tp logstore.TopicPartition) error
+	DeletePartition(ctx context.Context, tp naming.TopicPartition) error
 }
 
 // ConfigStore holds the configuration of topics.
@@ -68,12 +70,12 @@ type GroupStore interface {
 	AwaitGroups(ctx context.Context) error
 	Groups(ctx context.Context) ([]string, error)
 	// Group returns the offsets that a group has committed, or logstore.ErrUnknownGroup.
-	Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error)
-	GroupPosition(ctx context.Context, group string, tp logstore.TopicPartition) (groups.Position, error)
-	CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error
+	Group(ctx context.Context, name string) (map[naming.TopicPartition]groups.Committed, error)
+	GroupPosition(ctx context.Context, group string, tp naming.TopicPartition) (groups.Position, error)
+	CommitOffsets(ctx context.Context, group string, offsets map[naming.TopicPartition]int64) error
 	// DeleteOffsets deletes the offsets committed for some partitions, or for all if none is
 	// given.
-	DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error
+	DeleteOffsets(ctx context.Context, group string, partitions ...naming.TopicPartition) error
 	// SyncOffsets makes the committed offsets durable.
 	SyncOffsets(group string) error
 }
@@ -87,7 +89,7 @@ type Target interface {
 	// Sync makes all records durable that were produced before the call.
 	Sync() error
 	// NewLineWriter returns a Writer that produces a record from each line.
-	NewLineWriter(f logstore.Format) Writer
+	NewLineWriter(f format.Format) Writer
 	// NewValueWriter returns a writer that produces a single record with this key.
 	NewValueWriter(key []byte) ValueWriter
 }
@@ -104,7 +106,7 @@ type TopicLog interface {
 type Partition interface {
 	Target
 	RecordFinder
-	TopicPartition() logstore.TopicPartition
+	TopicPartition() naming.TopicPartition
 	// ID is unique among all partitions of a store. A partition that is deleted and created again
 	// gets a new one.
 	ID() uint32
@@ -123,11 +125,11 @@ type Partition interface {
 	// DeleteRecords deletes the records below an offset, and returns the new log start offset.
 	DeleteRecords(ctx context.Context, before int64) (int64, error)
 	// Formatter returns the formatter for a format, with the current schemas.
-	Formatter(f logstore.Format) format.Formatter
+	Formatter(f format.Format) format.Formatter
 	// Select returns the selected records as text.
-	Select(f logstore.Format, only logstore.Selection) Text
+	Select(f format.Format, only view.Selection) Text
 	// Follow returns a reader of the records that are appended from now on.
-	Follow(ctx context.Context, f logstore.Format) (Follower, error)
+	Follow(ctx context.Context, f format.Format) (Follower, error)
 }
 
 // RecordFinder finds the records of a partition. Without a matching record, its methods return
@@ -161,7 +163,7 @@ type Record interface {
 	Timestamp() int64
 	PartSize(part record.Part) (int64, error)
 	ReadPart(ctx context.Context, part record.Part) ([]byte, error)
-	ReadRecord(ctx context.Context) (*logstore.Record, error)
+	ReadRecord(ctx context.Context) (*record.Record, error)
 	// WithSchemas returns the same record, whose JSON is decoded with schemas.
 	WithSchemas(ctx context.Context, schemas format.Schemas) (Record, error)
 	// Stale reports whether the record must be located again before it is read.

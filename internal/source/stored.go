@@ -6,6 +6,7 @@ import (
 
 	"klogfs/index"
 	"klogfs/internal/base/metric"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -34,11 +35,11 @@ type Stored interface {
 	// Groups and Group are like those of a GroupAdmin, but an unknown group has no commits and is no error, and
 	// negative offsets are returned as they were committed. With groups.ErrMissingCommits, Group also returns the newer commits.
 	Groups() ([]string, error)
-	Group(name string) (map[logstore.TopicPartition]groups.Committed, error)
+	Group(name string) (map[naming.TopicPartition]groups.Committed, error)
 	// Pending returns the partitions for which open transactions have commits of a group.
-	Pending(group string) (map[logstore.TopicPartition]bool, error)
+	Pending(group string) (map[naming.TopicPartition]bool, error)
 	// Commit stores commits as they are, also beyond the end of a log. With an error, it stores none.
-	Commit(group string, commits map[logstore.TopicPartition]groups.Committed) error
+	Commit(group string, commits map[naming.TopicPartition]groups.Committed) error
 
 	// Collect sends the metrics of a mirror, or of a store that this process writes to.
 	Collect(metric.To)
@@ -47,7 +48,7 @@ type Stored interface {
 
 // A StoredWriter changes an own store for Kafka's clients. Its methods are those of a logstore.Store.
 type StoredWriter interface {
-	FindPartition(tp logstore.TopicPartition) (*logstore.Partition, error)
+	FindPartition(tp naming.TopicPartition) (*logstore.Partition, error)
 	// TopicDefaults returns the server properties.
 	TopicDefaults() config.Server
 	CheckNewTopic(name string, settings map[string]string) error
@@ -58,7 +59,7 @@ type StoredWriter interface {
 	PreviewTopic(name string, settings map[string]string) (config.Preview, error)
 	PreviewTopicConfig(name string, changes map[string]string) (config.Preview, error)
 	DeleteTopic(name string) error
-	DeleteOffsets(group string, partitions ...logstore.TopicPartition) error
+	DeleteOffsets(group string, partitions ...naming.TopicPartition) error
 	Usage() []logstore.DirUsage
 	GroupCoordinator() *groups.Groups
 	// Opened returns the store itself, and its disk. BeforeClose adds a function that Close of the source calls first.

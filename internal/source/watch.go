@@ -15,8 +15,9 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // A Watcher finds out where the logs of some topics end. It is not safe for concurrent use.
@@ -30,7 +31,7 @@ type Watcher interface {
 // State is the state of a log at one moment.
 type State struct {
 	Reader
-	logstore.TopicPartition
+	naming.TopicPartition
 	// TopicID changes if the topic is deleted and created again.
 	TopicID string
 	// End is the end of what can be read. Err is the reason if there may be records after it that can't.
@@ -50,7 +51,7 @@ type Reader interface {
 	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
 	// Read returns the first part of the selected records, with about size bytes. They must end at State.End or before.
 	// It leaves as much work as it can to Part.Batches, which can run beside the next call.
-	Read(ctx context.Context, only logstore.Selection, size int) (Part, error)
+	Read(ctx context.Context, only view.Selection, size int) (Part, error)
 	// ReadAhead says that the next calls of Read will want size bytes, from where the last one has ended. A cluster may fetch
 	// them together, and keep them until the context ends. ReadAhead doesn't wait, and holds only up to the next Read.
 	ReadAhead(ctx context.Context, size int)
@@ -135,8 +136,8 @@ func (t Topics) Has(topic string) bool {
 func IsPattern(name string) bool { return strings.ContainsAny(name, `*?[\`) }
 
 // SortedPartitions returns the keys of a map, sorted by topic and number.
-func SortedPartitions[V any](m map[logstore.TopicPartition]V) []logstore.TopicPartition {
-	return slices.SortedFunc(maps.Keys(m), func(a, b logstore.TopicPartition) int {
+func SortedPartitions[V any](m map[naming.TopicPartition]V) []naming.TopicPartition {
+	return slices.SortedFunc(maps.Keys(m), func(a, b naming.TopicPartition) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 }

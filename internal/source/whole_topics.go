@@ -3,8 +3,9 @@ package source
 import (
 	"context"
 
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // WholeTopics is what a mount needs to show all partitions of a topic as one text. Its functions are safe for concurrent use.
@@ -16,11 +17,11 @@ type WholeTopics struct {
 	// NewReader returns a reader that has fetched nothing yet. It asks no cluster. caches tells whether it adds to the cache.
 	NewReader func(p Partition, caches bool) Reader
 	// Offsets returns a range of offsets with all records that the partition's own text has for a selection of times.
-	Offsets func(ctx context.Context, log Bounds, f logstore.Format, only logstore.Selection) (from, to int64, err error)
+	Offsets func(ctx context.Context, log Bounds, f format.Format, only view.Selection) (from, to int64, err error)
 	// Size returns the length of that text up to log.End, or partition.ErrEndFell.
-	Size func(ctx context.Context, log Bounds, f logstore.Format, only logstore.Selection) (int64, error)
+	Size func(ctx context.Context, log Bounds, f format.Format, only view.Selection) (int64, error)
 	// Unmeasured returns about how many bytes Size would read of some logs. A result over most is a rough one.
-	Unmeasured func(ctx context.Context, logs []Bounds, f logstore.Format, only logstore.Selection, most int64) (int64, error)
+	Unmeasured func(ctx context.Context, logs []Bounds, f format.Format, only view.Selection, most int64) (int64, error)
 }
 
 // Bounds describes a log at one moment.

@@ -10,8 +10,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/activity"
-	"klogfs/logstore/layout"
 )
 
 // mostPartitions is how many partitions of a topic are asked for their newest records.
@@ -36,7 +36,7 @@ type newestMsg struct {
 
 // logEnd changes when a partition has other records.
 type logEnd struct {
-	tp  layout.TopicPartition
+	tp  naming.TopicPartition
 	id  uint32
 	end int64
 }

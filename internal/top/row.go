@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/activity"
-	"klogfs/logstore/layout"
 )
 
 // unknown is a figure that the source can't tell. It is sorted below all others.
@@ -41,7 +41,7 @@ var unknownRates = rates{unknown, unknown, unknown, unknown, unknown}
 
 // row is a partition, a topic, or the sum of all topics.
 type row struct {
-	layout.TopicPartition
+	naming.TopicPartition
 	name string
 	// part is set for a partition. Other rows have children.
 	part     *activity.Partition
@@ -83,7 +83,7 @@ func (g *group) advance(last group, rate, seconds float64) {
 	}
 }
 
-func newRow(tp layout.TopicPartition) *row {
+func newRow(tp naming.TopicPartition) *row {
 	if tp.Partition == wholeTopic {
 		return &row{TopicPartition: tp, name: tp.Topic}
 	}

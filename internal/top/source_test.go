@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/activity"
-	"klogfs/logstore/layout"
 )
 
 func TestMain(m *testing.M) {
@@ -90,7 +90,7 @@ func (s *scripted) Sample(context.Context) (*activity.Sample, error) {
 }
 
 // Newest implements source.Sampler.
-func (s *scripted) Newest(_ context.Context, tp layout.TopicPartition) ([]activity.Record, error) {
+func (s *scripted) Newest(_ context.Context, tp naming.TopicPartition) ([]activity.Record, error) {
 	s.asked = append(s.asked, tp.String())
 	return s.records[tp.String()], nil
 }

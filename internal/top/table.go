@@ -1,8 +1,8 @@
 package top
 
 import (
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/activity"
-	"klogfs/logstore/layout"
 )
 
 // table has the rows for the last sample.
@@ -11,7 +11,7 @@ type table struct {
 	sample *activity.Sample
 	// total is the sum of the topics, which are its children.
 	total row
-	rows  map[layout.TopicPartition]*row
+	rows  map[naming.TopicPartition]*row
 }
 
 // wholeTopic is the partition number in the row of a topic.
@@ -20,8 +20,8 @@ const wholeTopic = -1
 // update computes all rows from a new sample. Rows keep their history as long as their name exists.
 func (t *table) update(s *activity.Sample) {
 	step, old := stepBetween(t.sample, s), t.rows
-	t.sample, t.rows, t.total.children = s, make(map[layout.TopicPartition]*row, len(old)), nil
-	keep := func(tp layout.TopicPartition) *row {
+	t.sample, t.rows, t.total.children = s, make(map[naming.TopicPartition]*row, len(old)), nil
+	keep := func(tp naming.TopicPartition) *row {
 		r := old[tp]
 		if r == nil {
 			r = newRow(tp)
@@ -33,10 +33,10 @@ func (t *table) update(s *activity.Sample) {
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
 		if topic == nil || topic.Topic != p.Topic {
-			topic = keep(layout.TopicPartition{Topic: p.Topic, Partition: wholeTopic})
+			topic = keep(naming.TopicPartition{Topic: p.Topic, Partition: wholeTopic})
 			t.total.children = append(t.total.children, topic)
 		}
-		r := keep(layout.TopicPartition{Topic: p.Topic, Partition: p.Number})
+		r := keep(naming.TopicPartition{Topic: p.Topic, Partition: p.Number})
 		r.measure(p, step)
 		topic.children = append(topic.children, r)
 	}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/inbucket"
@@ -77,8 +78,8 @@ func (d *directory) read(log *slog.Logger) error {
 }
 
 // partitions returns the partitions in the directory, except leftovers and those that are being deleted.
-func (d *directory) partitions() []layout.TopicPartition {
-	var all []layout.TopicPartition
+func (d *directory) partitions() []naming.TopicPartition {
+	var all []naming.TopicPartition
 	for _, info := range d.files {
 		tp, err := layout.ParseTopicPartition(info.Name)
 		topic := d.topics[tp.Topic]
@@ -91,14 +92,14 @@ func (d *directory) partitions() []layout.TopicPartition {
 
 // isLeftover reports whether an entry is the directory of a partition that the next start ignores. An interrupted
 // creation of a topic leaves such directories (Store.partitionIn).
-func (d *directory) isLeftover(tp layout.TopicPartition, info disk.Info) bool {
+func (d *directory) isLeftover(tp naming.TopicPartition, info disk.Info) bool {
 	topic, known := d.topics[tp.Topic]
 	elsewhere := int(tp.Partition) < len(topic.Dirs) && topic.Dirs[tp.Partition] != d.ID
 	return d.own && (!known || elsewhere) && !logdir.HoldsLog(d.disk, d.Path, info)
 }
 
 // isUnfinished reports whether a partition is being created, or was when its store was killed.
-func (d *directory) isUnfinished(tp layout.TopicPartition) bool {
+func (d *directory) isUnfinished(tp naming.TopicPartition) bool {
 	if topic := d.topics[tp.Topic]; !topic.IsCreating(tp.Partition) {
 		return false
 	}

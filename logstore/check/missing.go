@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
@@ -59,8 +60,8 @@ func (l *logCheck) checkFirstSegment(first *segment.Segment) {
 }
 
 // partitionsFound returns the partitions that have a directory in any of the log directories.
-func (p *pass) partitionsFound() map[layout.TopicPartition]bool {
-	found := map[layout.TopicPartition]bool{}
+func (p *pass) partitionsFound() map[naming.TopicPartition]bool {
+	found := map[naming.TopicPartition]bool{}
 	for _, l := range p.logs {
 		found[l.Env.TopicPartition] = true
 	}
@@ -69,9 +70,9 @@ func (p *pass) partitionsFound() map[layout.TopicPartition]bool {
 
 // checkRecoveryPoints reports partitions that have a recovery point but no directory. After a topic was
 // deleted, its partitions may look like this.
-func (p *pass) checkRecoveryPoints(d *directory, exists map[layout.TopicPartition]bool) {
+func (p *pass) checkRecoveryPoints(d *directory, exists map[naming.TopicPartition]bool) {
 	points := d.Checkpoints().RecoveryPoints
-	for _, tp := range slices.SortedFunc(maps.Keys(points), func(a, b layout.TopicPartition) int { return strings.Compare(a.String(), b.String()) }) {
+	for _, tp := range slices.SortedFunc(maps.Keys(points), func(a, b naming.TopicPartition) int { return strings.Compare(a.String(), b.String()) }) {
 		name, offset := tp.String(), points[tp]
 		if offset == 0 || exists[tp] || d.mustHave(tp) || slices.ContainsFunc(d.files, func(i disk.Info) bool {
 			// While a partition is moved to another log directory, its name has a suffix.
@@ -94,7 +95,7 @@ func (p *pass) checkRecoveryPoints(d *directory, exists map[layout.TopicPartitio
 }
 
 // mustHave reports whether the store created the partition in this directory and hasn't deleted it.
-func (d *directory) mustHave(tp layout.TopicPartition) bool {
+func (d *directory) mustHave(tp naming.TopicPartition) bool {
 	topic, i := d.topics[tp.Topic], int(tp.Partition)
 	dirs := d.dirsOf(topic)
 	return i < len(dirs) && dirs[i] == d.ID && !topic.IsDeleting(tp.Partition)
@@ -110,7 +111,7 @@ func (d *directory) dirsOf(topic layout.Topic) []string {
 }
 
 // missingPartition returns the finding for a partition that the directory must have.
-func (d *directory) missingPartition(tp layout.TopicPartition) Finding {
+func (d *directory) missingPartition(tp naming.TopicPartition) Finding {
 	problem := "the partition's directory is missing, or the topic was created or deleted while the store was copied"
 	if point := d.Checkpoints().RecoveryPoints[tp]; point > 0 {
 		problem = fmt.Sprintf("the partition's directory is missing, its recovery point is %d", point)
@@ -120,7 +121,7 @@ func (d *directory) missingPartition(tp layout.TopicPartition) Finding {
 
 // checkTopics reports partitions of the store that have no directory. If they are in a log directory that
 // isn't checked, it reports only one of them.
-func (p *pass) checkTopics(exists map[layout.TopicPartition]bool) {
+func (p *pass) checkTopics(exists map[naming.TopicPartition]bool) {
 	known := map[string]bool{}
 	for _, d := range p.dirs {
 		known[d.ID] = true
@@ -129,7 +130,7 @@ func (p *pass) checkTopics(exists map[layout.TopicPartition]bool) {
 		for _, name := range slices.Sorted(maps.Keys(d.topics)) {
 			topic := d.topics[name]
 			for i, id := range d.dirsOf(topic) {
-				tp := layout.TopicPartition{Topic: name, Partition: int32(i)}
+				tp := naming.TopicPartition{Topic: name, Partition: int32(i)}
 				switch {
 				case exists[tp], topic.IsDeleting(tp.Partition):
 				case id == d.ID:

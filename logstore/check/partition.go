@@ -11,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
@@ -187,7 +188,7 @@ func (l *logCheck) checkOffsets() error {
 	}
 	for _, c := range []struct {
 		file    string
-		offsets map[layout.TopicPartition]int64
+		offsets map[naming.TopicPartition]int64
 	}{{layout.RecoveryPointFile, checkpoints.RecoveryPoints}, {layout.LogStartFile, checkpoints.LogStarts}} {
 		if at, end := c.offsets[l.Env.TopicPartition], l.EndOffset(); at > end {
 			l.report(c.file, fmt.Sprintf("it has offset %d, but the log ends at %d: the records between are lost", at, end),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/config"
@@ -81,7 +82,7 @@ func (s *testStore) newLog(t testing.TB, topic string, configuration ...string) 
 	for i := 0; i < len(configuration); i += 2 {
 		own[configuration[i]] = configuration[i+1]
 	}
-	log := partition.New(s.env, layout.TopicPartition{Topic: topic}, s.dir, testlog.Observer{})
+	log := partition.New(s.env, naming.TopicPartition{Topic: topic}, s.dir, testlog.Observer{})
 	c := config.NewTopic(nil, own, batch.CodecNone)
 	log.Env.Config.Store(&c)
 	if err := log.CreateNew(layout.NewUUID()); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -166,9 +167,9 @@ func isInternal(topic string) bool {
 func decodeInternal(topic string, r *batch.Record) *Decoding {
 	keyOf, valueOf := coordinator.OffsetsKey, coordinator.OffsetsValue
 	switch topic {
-	case layout.TransactionsTopic:
+	case naming.TransactionsTopic:
 		keyOf, valueOf = coordinator.TransactionKey, coordinator.TransactionValue
-	case layout.SharesTopic:
+	case naming.SharesTopic:
 		keyOf, valueOf = coordinator.ShareKey, coordinator.ShareValue
 	case layout.MetadataTopic:
 		keyOf, valueOf = func([]byte) (string, bool) { return "null", true }, coordinator.ClusterValue

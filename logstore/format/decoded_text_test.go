@@ -13,7 +13,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // fakeSchemas take a zero byte for an ID. If an exclamation mark follows it, the rest is an error message. The real ones
@@ -115,7 +115,7 @@ func TestDecodedFields(t *testing.T) {
 		{[]byte(nested(101)), `"` + nested(101) + `"`}, // else jq would stop at this line
 		{[]byte(nested(10_000)), `"` + nested(10_000) + `"`},
 	}, fieldKinds...)
-	f := Formatter{Decoded, layout.TopicPartition{Topic: "t"}, fakeSchemas{}}
+	f := Formatter{Decoded, naming.TopicPartition{Topic: "t"}, fakeSchemas{}}
 	for i, key := range kinds {
 		for j, value := range kinds {
 			if len(key.data)+len(value.data) > pieceSize && i != 8 && j != 8 { // the large ones only with one that is decoded
@@ -163,7 +163,7 @@ func (copyingSchemas) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
 
 // TestDecodedInPlace checks values that are decoded into the buffer from which they are emitted in pieces.
 func TestDecodedInPlace(t *testing.T) {
-	f := Formatter{Decoded, layout.TopicPartition{Topic: "t"}, copyingSchemas{}}
+	f := Formatter{Decoded, naming.TopicPartition{Topic: "t"}, copyingSchemas{}}
 	for _, size := range []int{pieceSize, pieceSize + 1, 2*pieceSize - 1, 2 * pieceSize, 2*pieceSize + 1} {
 		value := strings.Repeat("1234567", size)[:size]
 		h, r := decoded(t, ProducerRecord{Key: []byte("\x00key"), Value: []byte(value)})
@@ -176,7 +176,7 @@ func TestDecodedInPlace(t *testing.T) {
 // TestDecodedInternalTopics checks that the records of Kafka's own topics never use schemas, although they begin with zero.
 func TestDecodedInternalTopics(t *testing.T) {
 	commit := coordinator.OffsetCommit{Group: "g", Topic: "t", Offset: 42}
-	f := Formatter{Decoded, layout.TopicPartition{Topic: layout.GroupsTopic}, fakeSchemas{}}
+	f := Formatter{Decoded, naming.TopicPartition{Topic: naming.GroupsTopic}, fakeSchemas{}}
 	for _, c := range []struct {
 		key, value []byte
 		want       string
@@ -196,7 +196,7 @@ func TestDecodedInternalTopics(t *testing.T) {
 func TestLongTextOfBatch(t *testing.T) {
 	value := make([]byte, MaxBatchText/12) // each byte takes six
 	recs := decodedBatch(t, 7, ProducerRecord{Value: value}, ProducerRecord{Value: value}, ProducerRecord{Value: value}, ProducerRecord{})
-	text, err := Formatter{Decoded, layout.TopicPartition{}, fakeSchemas{}}.AppendRecords([]byte("before"), recs)
+	text, err := Formatter{Decoded, naming.TopicPartition{}, fakeSchemas{}}.AppendRecords([]byte("before"), recs)
 	var r batch.Record
 	if string(text) != "before" || !errors.Is(err, ErrLongText) || !recs.Next(&r) || r.Offset != 7 {
 		t.Errorf("%d bytes, %v, and then offset %d", len(text), cmp.Or(err, recs.Err()), r.Offset)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // decoded returns the only record of a new batch.
@@ -31,7 +31,7 @@ func decoded(t *testing.T, r ProducerRecord) (*batch.Header, *batch.Record) {
 
 // TestPieces compares the pieces of a record's text with the whole.
 func TestPieces(t *testing.T) {
-	tp := layout.TopicPartition{Topic: "t"}
+	tp := naming.TopicPartition{Topic: "t"}
 	for name, value := range map[string][]byte{
 		"null":    nil,
 		"short":   []byte("v"),
@@ -72,7 +72,7 @@ func TestCutBetweenRunes(t *testing.T) {
 
 // TestRecordsOfBatch compares the text of a batch with that of its records. The lines of a batch share text.
 func TestRecordsOfBatch(t *testing.T) {
-	tp := layout.TopicPartition{Topic: "t", Partition: 3}
+	tp := naming.TopicPartition{Topic: "t", Partition: 3}
 	var records []ProducerRecord
 	for i := range 250 {
 		records = append(records, ProducerRecord{Timestamp: 1000 + int64(i/7%3), Value: []byte("v")})

@@ -5,13 +5,13 @@ import (
 	"iter"
 
 	"klogfs/batch"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // A Formatter formats the records of one partition. Formatters that are equal make the same text.
 type Formatter struct {
 	Format Format
-	layout.TopicPartition
+	naming.TopicPartition
 	// Schemas decode the records that have a schema ID. If they are nil, such records are like all others.
 	Schemas Schemas
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // parsed parses a line and returns a copy of the record.
@@ -157,7 +157,7 @@ func roundTrip(t *testing.T, r ProducerRecord) {
 	t.Helper()
 	h, rec := decoded(t, r)
 	for _, f := range []Format{JSONL, TSV} {
-		line := Formatter{f, layout.TopicPartition{Topic: "t"}, nil}.AppendRecord(nil, h, rec)
+		line := Formatter{f, naming.TopicPartition{Topic: "t"}, nil}.AppendRecord(nil, h, rec)
 		want := r
 		if f == TSV {
 			want.Timestamp, want.Headers = noTime, nil

@@ -2,14 +2,14 @@ package format
 
 import (
 	"klogfs/batch"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // A Registry has the schemas that records refer to.
 type Registry interface {
 	// For returns a function that returns the current schemas of a partition. It returns the same ones as long as all of
 	// their answers still hold. It may wait a moment to find out.
-	For(tp layout.TopicPartition) func() Schemas
+	For(tp naming.TopicPartition) func() Schemas
 }
 
 // Schemas decode the records of one partition. They look up a schema when a record first needs it, and keep the answer,
@@ -46,12 +46,12 @@ type Describer interface {
 
 // Formatters has the formatters of one partition.
 type Formatters struct {
-	tp      layout.TopicPartition
+	tp      naming.TopicPartition
 	current func() Schemas
 }
 
 // NewFormatters returns the formatters of a partition. The registry may be nil.
-func NewFormatters(tp layout.TopicPartition, r Registry) Formatters {
+func NewFormatters(tp naming.TopicPartition, r Registry) Formatters {
 	if r == nil {
 		return Formatters{tp, func() Schemas { return nil }}
 	}

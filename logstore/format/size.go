@@ -8,7 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Sizes has a length of text in bytes for each format.
@@ -61,7 +61,7 @@ func (s *Sizes) add(f *Formatter, line int, r *batch.Record) {
 
 // emptyLineSize returns the length of a line in the format JSONL without the parts that differ
 // between the records of a batch.
-func emptyLineSize(tp layout.TopicPartition, h *batch.Header) int {
+func emptyLineSize(tp naming.TopicPartition, h *batch.Header) int {
 	const fixed = `{"topic":"","partition":,"offset":,"timestamp":,"timestampType":"","leaderEpoch":,"key":,"value":,"headers":[]}` + "\n"
 	const longestTopic = 249 // a constant capacity, so that the copy isn't allocated
 	topic, _, _ := escapedSizes(append(make([]byte, 0, longestTopic), tp.Topic...))

@@ -14,12 +14,13 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
 
 // checkSizes compares the sizes of a batch and of its records with their texts, with and without schemas.
-func checkSizes(t rapid.TB, tp layout.TopicPartition, recs *batch.Records) {
+func checkSizes(t rapid.TB, tp naming.TopicPartition, recs *batch.Records) {
 	t.Helper()
 	for _, all := range []Formatter{{Decoded, tp, nil}, {Decoded, tp, fakeSchemas{}}} {
 		var want, got Sizes
@@ -80,7 +81,7 @@ func TestSizes(t *testing.T) {
 	kinds := rapid.Map(rapid.SampledFrom(fieldKinds), func(k fieldKind) []byte { return k.data })
 	withID := rapid.Map(field, func(b []byte) []byte { return append([]byte{0}, b...) })
 	nullable := rapid.OneOf(rapid.Just([]byte(nil)), field, kinds, withID)
-	topics := rapid.SampledFrom([]string{"t", "a\"\x00\xff", layout.GroupsTopic, layout.TransactionsTopic, layout.SharesTopic, layout.MetadataTopic})
+	topics := rapid.SampledFrom([]string{"t", "a\"\x00\xff", naming.GroupsTopic, naming.TransactionsTopic, naming.SharesTopic, layout.MetadataTopic})
 	record := rapid.Custom(func(t *rapid.T) ProducerRecord {
 		r := ProducerRecord{Timestamp: rapid.Int64Range(-1, math.MaxInt64/2).Draw(t, "timestamp"), Key: nullable.Draw(t, "key"), Value: nullable.Draw(t, "value")}
 		for range rapid.IntRange(0, 3).Draw(t, "headers") {
@@ -89,7 +90,7 @@ func TestSizes(t *testing.T) {
 		return r
 	})
 	fixture.Check(t, func(t *rapid.T) {
-		tp := layout.TopicPartition{Topic: topics.Draw(t, "topic"), Partition: rapid.Int32Min(0).Draw(t, "partition")}
+		tp := naming.TopicPartition{Topic: topics.Draw(t, "topic"), Partition: rapid.Int32Min(0).Draw(t, "partition")}
 		recs := decodedBatch(t, rapid.Int64Range(0, math.MaxInt64/2).Draw(t, "offset"), rapid.SliceOfN(record, 1, 5).Draw(t, "records")...)
 		checkSizes(t, tp, recs)
 	})
@@ -100,7 +101,7 @@ func TestSizesCut(t *testing.T) {
 	for _, end := range []string{"é", "😀", "\xf0\x9f\x98", "😀\x80\x80\x80\x80", "\x80\x80\x80\x80\x80\x80", "\"\n\x00"} {
 		for before := pieceSize - 10; before <= pieceSize; before++ {
 			value := []byte(strings.Repeat("a", before) + end + "\xff")
-			checkSizes(t, layout.TopicPartition{Topic: "t"}, decodedBatch(t, 0, ProducerRecord{Key: value[:len(value)-1], Value: value}))
+			checkSizes(t, naming.TopicPartition{Topic: "t"}, decodedBatch(t, 0, ProducerRecord{Key: value[:len(value)-1], Value: value}))
 		}
 	}
 }
@@ -140,7 +141,7 @@ func TestSizesOfLogs(t *testing.T) {
 func TestSizesAllocations(t *testing.T) {
 	value := []byte("text é \n\xff")
 	recs := decodedBatch(t, 0, ProducerRecord{Key: value, Value: value, Headers: []batch.RecordHeader{{Key: value, Value: value}}})
-	tp := layout.TopicPartition{Topic: strings.Repeat("t", 249)}
+	tp := naming.TopicPartition{Topic: strings.Repeat("t", 249)}
 	var r batch.Record
 	recs.Next(&r)
 	f := Formatter{JSONL, tp, nil}
@@ -171,7 +172,7 @@ func TestCountInvalid(t *testing.T) {
 
 func FuzzSizes(f *testing.F) {
 	f.Add("t", int64(0), int64(-1), []byte("key"), []byte("value"), byte(0))
-	f.Add(layout.GroupsTopic, int64(99), int64(1796108196321), (&coordinator.OffsetCommit{Group: "g", Topic: "t"}).Key(), (&coordinator.OffsetCommit{Group: "g", Topic: "t"}).Value(), byte(0))
+	f.Add(naming.GroupsTopic, int64(99), int64(1796108196321), (&coordinator.OffsetCommit{Group: "g", Topic: "t"}).Key(), (&coordinator.OffsetCommit{Group: "g", Topic: "t"}).Value(), byte(0))
 	f.Add("\"", int64(1e18), int64(0), []byte("\\\t\n\r\x00\"é世😀"), []byte("\xed\xa0\x80\xf4\x90\x80\x80\xc0\xaf\xe0\x80\x80 and more than eight bytes"), byte(2))
 	f.Fuzz(func(t *testing.T, topic string, offset, ms int64, key, value []byte, null byte) {
 		r := ProducerRecord{Timestamp: ms, Key: key, Value: value, Headers: []batch.RecordHeader{{Key: key, Value: value}, {Key: key}}}
@@ -181,7 +182,7 @@ func FuzzSizes(f *testing.F) {
 		if null&2 != 0 {
 			r.Value = nil
 		}
-		checkSizes(t, layout.TopicPartition{Topic: topic}, decodedBatch(t, offset&math.MaxInt64>>1, r, ProducerRecord{Key: value, Value: key}))
+		checkSizes(t, naming.TopicPartition{Topic: topic}, decodedBatch(t, offset&math.MaxInt64>>1, r, ProducerRecord{Key: value, Value: key}))
 	})
 }
 
@@ -219,7 +220,7 @@ func BenchmarkSizes(b *testing.B) {
 	benchBatches(b, func(b *testing.B, recs *batch.Records) {
 		var s Sizes
 		for b.Loop() {
-			if err := s.AddRecords(Formatter{JSONL, layout.TopicPartition{Topic: "orders"}, nil}, recs); err != nil {
+			if err := s.AddRecords(Formatter{JSONL, naming.TopicPartition{Topic: "orders"}, nil}, recs); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -235,7 +236,7 @@ func BenchmarkAppendRecords(b *testing.B) {
 				for b.Loop() {
 					recs.Reset()
 					var err error
-					if dst, err = (Formatter{f, layout.TopicPartition{Topic: "orders"}, nil}).AppendRecords(dst[:0], recs); err != nil {
+					if dst, err = (Formatter{f, naming.TopicPartition{Topic: "orders"}, nil}).AppendRecords(dst[:0], recs); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -8,7 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // pieceSize is the number of bytes that a textWriter collects before it emits them. It is also the
@@ -97,7 +97,7 @@ func (w *textWriter) writeJSON(f *Formatter, h *batch.Header, r *batch.Record) {
 
 // writeStart writes a JSON object up to its key. Usually, only the last digit differs from the previous
 // record of the batch, and a copy is much faster.
-func (w *textWriter) writeStart(tp layout.TopicPartition, h *batch.Header, r *batch.Record) {
+func (w *textWriter) writeStart(tp naming.TopicPartition, h *batch.Header, r *batch.Record) {
 	at := len(w.b)
 	if w.start != nil && r.Offset == w.offset+1 && r.Offset%10 != 0 && r.Timestamp == w.timestamp {
 		w.b = append(w.b, w.start...)

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
@@ -28,20 +29,20 @@ func ValidateName(group string) error {
 // Commit commits the next offset that a group will read, for each of some partitions. With an
 // error, none is committed. The group needn't exist. Commit returns ErrInvalidGroup, ErrShareGroup,
 // ErrOffsetOutOfRange, or an error of finding a partition or appending to __consumer_offsets.
-func (g *Groups) Commit(group string, offsets map[layout.TopicPartition]int64) error {
+func (g *Groups) Commit(group string, offsets map[naming.TopicPartition]int64) error {
 	return g.change(group, func() error { return g.commit(group, offsets) })
 }
 
 // Record is like Commit, but stores commits as a broker does: with their leader epochs and metadata, and without looking
 // at the logs. It sets their timestamps. The commits may come from any client, so it refuses new offsets once those
 // of all groups take 256 MiB of memory.
-func (g *Groups) Record(group string, commits map[layout.TopicPartition]Committed) error {
+func (g *Groups) Record(group string, commits map[naming.TopicPartition]Committed) error {
 	return g.recordInRoom(group, commits, false, appendCommits)
 }
 
 // recordInRoom calls write with the records of commits, if the limit on memory allows them.
 func (g *Groups) recordInRoom(
-	group string, commits map[layout.TopicPartition]Committed, pending bool, write func(*partition.Log, []coordinator.OffsetCommit) error,
+	group string, commits map[naming.TopicPartition]Committed, pending bool, write func(*partition.Log, []coordinator.OffsetCommit) error,
 ) error {
 	return g.change(group, func() error {
 		p, err := g.openLog(group)
@@ -87,11 +88,11 @@ func (g *Groups) checkWritable() error {
 }
 
 // commit is like Commit, but the caller must hold committing.
-func (g *Groups) commit(group string, offsets map[layout.TopicPartition]int64) error {
+func (g *Groups) commit(group string, offsets map[naming.TopicPartition]int64) error {
 	if err := ValidateName(group); err != nil {
 		return err
 	}
-	commits := make(map[layout.TopicPartition]Committed, len(offsets))
+	commits := make(map[naming.TopicPartition]Committed, len(offsets))
 	for tp, offset := range offsets {
 		if err := g.checkOffset(tp, offset); err != nil {
 			return err
@@ -106,7 +107,7 @@ func (g *Groups) commit(group string, offsets map[layout.TopicPartition]int64) e
 }
 
 // toRecords returns commits as they are stored.
-func (g *Groups) toRecords(group string, all map[layout.TopicPartition]Committed) []coordinator.OffsetCommit {
+func (g *Groups) toRecords(group string, all map[naming.TopicPartition]Committed) []coordinator.OffsetCommit {
 	now := g.env.Logs.Now()
 	commits := make([]coordinator.OffsetCommit, 0, len(all))
 	for tp, c := range all {
@@ -120,7 +121,7 @@ func (g *Groups) toRecords(group string, all map[layout.TopicPartition]Committed
 }
 
 // checkOffset returns the reason if an offset can't be committed for a partition.
-func (g *Groups) checkOffset(tp layout.TopicPartition, offset int64) error {
+func (g *Groups) checkOffset(tp naming.TopicPartition, offset int64) error {
 	p, err := g.env.Partition(tp)
 	if err == nil {
 		err = p.CheckOpen()
@@ -136,7 +137,7 @@ func (g *Groups) checkOffset(tp layout.TopicPartition, offset int64) error {
 
 // Delete deletes the offsets that a group has committed for some partitions, or for all if none is
 // given. If there is no offset for one of them, it returns ErrUnknownGroup and deletes nothing.
-func (g *Groups) Delete(group string, partitions ...layout.TopicPartition) error {
+func (g *Groups) Delete(group string, partitions ...naming.TopicPartition) error {
 	if err := g.checkWritable(); err != nil {
 		return err
 	}
@@ -174,7 +175,7 @@ func (g *Groups) Sync(group string) error {
 	return errors.Join(errs...)
 }
 
-func tombstone(group string, tp layout.TopicPartition) coordinator.OffsetCommit {
+func tombstone(group string, tp naming.TopicPartition) coordinator.OffsetCommit {
 	return coordinator.OffsetCommit{Group: group, Topic: tp.Topic, Partition: tp.Partition, Tombstone: true}
 }
 
@@ -205,7 +206,7 @@ func (g *Groups) openLog(group string) (*partition.Log, error) {
 	tp, ok := g.coordinator(group)
 	if !ok {
 		count := int32(g.env.Config.Number(config.OffsetsPartitions))
-		err := g.env.CreateTopic(layout.GroupsTopic, count, TopicConfig(g.env.Config))
+		err := g.env.CreateTopic(naming.GroupsTopic, count, TopicConfig(g.env.Config))
 		tp, ok = g.coordinator(group)
 		if err != nil && !ok { // the records of a group's members may have created it meanwhile
 			return nil, err
@@ -216,10 +217,10 @@ func (g *Groups) openLog(group string) (*partition.Log, error) {
 
 // coordinator returns the partition of __consumer_offsets for the commits of a group. It returns
 // false if the topic doesn't exist.
-func (g *Groups) coordinator(group string) (layout.TopicPartition, bool) {
-	topic, _ := g.env.Logs.Topic(layout.GroupsTopic)
+func (g *Groups) coordinator(group string) (naming.TopicPartition, bool) {
+	topic, _ := g.env.Logs.Topic(naming.GroupsTopic)
 	if topic.Deleting || topic.Partitions == 0 {
-		return layout.TopicPartition{}, false
+		return naming.TopicPartition{}, false
 	}
-	return layout.TopicPartition{Topic: layout.GroupsTopic, Partition: coordinator.PartitionFor(group, topic.Partitions)}, true
+	return naming.TopicPartition{Topic: naming.GroupsTopic, Partition: coordinator.PartitionFor(group, topic.Partitions)}, true
 }

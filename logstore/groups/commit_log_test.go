@@ -9,6 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"
@@ -47,7 +48,7 @@ func (f hookedFile) ReadAt(b []byte, off int64) (int, error) {
 func TestTruncatedWhileRead(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string, content []byte) {
-		fixture.WriteFile(t, filepath.Join(dir, layout.GroupsTopic+"-0", name), content)
+		fixture.WriteFile(t, filepath.Join(dir, naming.GroupsTopic+"-0", name), content)
 	}
 	// commits returns batches at the offsets from 1 on, each with a commit of group g.
 	commits := func(offsets ...int64) (log []byte) {
@@ -59,7 +60,7 @@ func TestTruncatedWhileRead(t *testing.T) {
 		}
 		return log
 	}
-	fixture.MkdirAll(t, filepath.Join(dir, layout.GroupsTopic+"-0"))
+	fixture.MkdirAll(t, filepath.Join(dir, naming.GroupsTopic+"-0"))
 	first := commits(1)
 	batch.SetBaseOffset(first, 0)
 	write(layout.SegmentFile(0, layout.SuffixLog), first)
@@ -70,7 +71,7 @@ func TestTruncatedWhileRead(t *testing.T) {
 	s := newStore(t, dir, false)
 	hook := new(atomic.Pointer[func()])
 	s.dir.Env.Segments = segment.NewShared(hookedDisk{hook: hook}, time.Now, segment.Limits{Files: 10, Indexes: 1 << 20, Budget: 1 << 20})
-	tp := layout.TopicPartition{Topic: layout.GroupsTopic, Partition: 0}
+	tp := naming.TopicPartition{Topic: naming.GroupsTopic, Partition: 0}
 	p := s.openViews(tp)
 	s.partitions[tp] = p
 	if _, err := p.Log.StableOffset(); err != nil { // reads the last segment

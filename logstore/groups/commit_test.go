@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 )
 
@@ -19,18 +19,18 @@ func TestCommitOffsets(t *testing.T) {
 	s.commit("g", "b", 0)
 	const want = "g a-0 2, g b-0 0, h/ü a-0 3"
 	s.checkCommitted(want)
-	a0, a1, b0 := layout.TopicPartition{Topic: "a", Partition: 0}, layout.TopicPartition{Topic: "a", Partition: 1}, layout.TopicPartition{Topic: "b", Partition: 0}
+	a0, a1, b0 := naming.TopicPartition{Topic: "a", Partition: 0}, naming.TopicPartition{Topic: "a", Partition: 1}, naming.TopicPartition{Topic: "b", Partition: 0}
 	for _, bad := range []struct {
 		group   string
-		offsets map[layout.TopicPartition]int64
+		offsets map[naming.TopicPartition]int64
 		want    error
 	}{
-		{"g", map[layout.TopicPartition]int64{b0: 0, a0: 4}, partition.ErrOffsetOutOfRange},
-		{"g", map[layout.TopicPartition]int64{a0: -1}, partition.ErrOffsetOutOfRange},
-		{"g", map[layout.TopicPartition]int64{a0: 1, a1: 0}, errUnknownPartition},
-		{"", map[layout.TopicPartition]int64{a0: 1}, ErrInvalidGroup},
-		{"\xff", map[layout.TopicPartition]int64{a0: 1}, ErrInvalidGroup},
-		{strings.Repeat("x", 1<<15), map[layout.TopicPartition]int64{a0: 1}, ErrInvalidGroup},
+		{"g", map[naming.TopicPartition]int64{b0: 0, a0: 4}, partition.ErrOffsetOutOfRange},
+		{"g", map[naming.TopicPartition]int64{a0: -1}, partition.ErrOffsetOutOfRange},
+		{"g", map[naming.TopicPartition]int64{a0: 1, a1: 0}, errUnknownPartition},
+		{"", map[naming.TopicPartition]int64{a0: 1}, ErrInvalidGroup},
+		{"\xff", map[naming.TopicPartition]int64{a0: 1}, ErrInvalidGroup},
+		{strings.Repeat("x", 1<<15), map[naming.TopicPartition]int64{a0: 1}, ErrInvalidGroup},
 	} {
 		if err := s.Commit(bad.group, bad.offsets); !errors.Is(err, bad.want) {
 			t.Errorf("%.9q %v: %v, want %v", bad.group, bad.offsets, err, bad.want)
@@ -45,7 +45,7 @@ func TestCommitOffsets(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.checkCommitted("g b-0 0")
-	config := s.partitions[layout.TopicPartition{Topic: layout.GroupsTopic, Partition: 2}].Log.Config()
+	config := s.partitions[naming.TopicPartition{Topic: naming.GroupsTopic, Partition: 2}].Log.Config()
 	if !config.Compact || config.Delete || config.SegmentBytes != 100<<20 {
 		t.Errorf("the topic's configuration is %+v", config)
 	}

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 )
 
@@ -53,7 +53,7 @@ func (g *Groups) TopicDeleted(name, topicID string) {
 }
 
 // PartitionDeleted deletes the commits for a deleted partition.
-func (g *Groups) PartitionDeleted(deleted layout.TopicPartition, topicID string) {
+func (g *Groups) PartitionDeleted(deleted naming.TopicPartition, topicID string) {
 	g.deleteOutdated(selection{deleted.Topic, func(number int32, c Committed) bool {
 		return number == deleted.Partition && c.mayBeFor(topicID)
 	}})
@@ -82,7 +82,7 @@ func (g *Groups) warnNotDeleted(cause error) {
 
 // DeleteFormerFrom durably deletes the commits for a former partition and all later ones of its topic. It must be called
 // before a new partition of the same name is created. It returns ErrRecovering if __consumer_offsets isn't open yet.
-func (g *Groups) DeleteFormerFrom(first layout.TopicPartition) error {
+func (g *Groups) DeleteFormerFrom(first naming.TopicPartition) error {
 	g.committing.Lock()
 	defer g.committing.Unlock()
 	return g.deleteCommits(selection{first.Topic, func(number int32, _ Committed) bool { return number >= first.Partition }})
@@ -91,7 +91,7 @@ func (g *Groups) DeleteFormerFrom(first layout.TopicPartition) error {
 // deleteCommits durably deletes some commits. It returns ErrRecovering if
 // __consumer_offsets isn't open yet. The caller must hold committing.
 func (g *Groups) deleteCommits(selected selection) error {
-	logs := g.env.Partitions(layout.GroupsTopic)
+	logs := g.env.Partitions(naming.GroupsTopic)
 	for _, p := range logs {
 		if !p.IsReady() {
 			return fmt.Errorf("%s: %w", p.Name(), partition.ErrRecovering)

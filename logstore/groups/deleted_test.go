@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Creating or deleting a topic must look only at the groups that have commits for it.
@@ -28,7 +28,7 @@ func TestGroupsAreFoundByTopic(t *testing.T) {
 	if a, b := groupsOf("a"), groupsOf("b"); a != 3 || b != 1 {
 		t.Errorf("the topics have %d and %d groups", a, b)
 	}
-	must(t, s.DeleteFormerFrom(layout.TopicPartition{Topic: "a"}))
+	must(t, s.DeleteFormerFrom(naming.TopicPartition{Topic: "a"}))
 	if a, b := groupsOf("a"), groupsOf("b"); a != 0 || b != 1 {
 		t.Errorf("after a deletion, the topics have %d and %d groups", a, b)
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/format"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
 
@@ -59,14 +59,14 @@ func TestImpossibleCommits(t *testing.T) {
 // TestShareGroup checks that each operation on a share group fails. Such a group has no committed offsets, so it isn't
 // listed, and has no lag in top or the metrics.
 func TestShareGroup(t *testing.T) {
-	s, tp := newStore(t, t.TempDir(), true), layout.TopicPartition{Topic: "t"}
+	s, tp := newStore(t, t.TempDir(), true), naming.TopicPartition{Topic: "t"}
 	s.createTopic("t", 1, nil)
 	const shareGroupMetadata = 11
 	key := append(binary.BigEndian.AppendUint16(nil, shareGroupMetadata), "\x00\x05queue"...)
 	s.appendForeign("queue", key, make([]byte, 15))
 	_, errGet := s.Get("queue")
 	_, errPosition := s.Position("queue", tp)
-	for i, err := range []error{errGet, errPosition, s.Commit("queue", map[layout.TopicPartition]int64{tp: 0}), s.Delete("queue")} {
+	for i, err := range []error{errGet, errPosition, s.Commit("queue", map[naming.TopicPartition]int64{tp: 0}), s.Delete("queue")} {
 		if !errors.Is(err, ErrShareGroup) {
 			t.Errorf("operation %d: got %v, want %v", i, err, ErrShareGroup)
 		}

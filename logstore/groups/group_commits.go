@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // A storedCommit is a commit in memory. It may lack its metadata, which is then read from the log.
@@ -23,7 +23,7 @@ func (c *storedCommit) lacksMetadata() bool { return len(c.Metadata) < int(c.met
 // isVoid reports whether a pending commit won't be the group's offset, even if its transaction is committed.
 func (c *storedCommit) isVoid() bool { return c.tombstone || c.replaced }
 
-type commitMap = map[layout.TopicPartition]*storedCommit
+type commitMap = map[naming.TopicPartition]*storedCommit
 
 // groupCommits has the commits of a group in one partition of __consumer_offsets.
 type groupCommits struct {
@@ -60,7 +60,7 @@ func (l *commitLog) count(u usage, sign int) {
 }
 
 // countCommit is like count, for a commit of a group, which may be nil.
-func (l *commitLog) countCommit(g *groupCommits, tp layout.TopicPartition, c *storedCommit, pending bool, sign int) {
+func (l *commitLog) countCommit(g *groupCommits, tp naming.TopicPartition, c *storedCommit, pending bool, sign int) {
 	if c == nil {
 		return
 	}
@@ -104,7 +104,7 @@ func (l *commitLog) tidy(g *groupCommits) {
 // set makes the commit in the record at an offset count.
 func (l *commitLog) set(c *coordinator.OffsetCommit, at int64) {
 	g := l.group(c.Group)
-	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
+	tp := naming.TopicPartition{Topic: c.Topic, Partition: c.Partition}
 	for _, commits := range g.pending {
 		if pending := commits[tp]; pending != nil && pending.at < at {
 			pending.replaced = true

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
@@ -24,7 +25,7 @@ type Env struct {
 	// Writable reports whether the store may be written.
 	Writable func() bool
 	// Partition returns the log of a partition, or an error if the store doesn't have it.
-	Partition func(layout.TopicPartition) (*partition.Log, error)
+	Partition func(naming.TopicPartition) (*partition.Log, error)
 	// Partitions returns the logs of a topic's partitions, in any order.
 	Partitions func(topic string) []*partition.Log
 	// CheckMissing, unless it is nil, returns ErrMissingCommits if a group's partition of __consumer_offsets is missing.
@@ -75,7 +76,7 @@ func (g *Groups) Await(ctx context.Context) error {
 func (g *Groups) List() ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	err := g.refresh(g.env.Partitions(layout.GroupsTopic))
+	err := g.refresh(g.env.Partitions(naming.GroupsTopic))
 	var names []string
 	for _, l := range g.logs {
 		for name, group := range l.groups {
@@ -92,7 +93,7 @@ func (g *Groups) List() ([]string, error) {
 func (g *Groups) ListFor(topic string) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	err := g.refresh(g.env.Partitions(layout.GroupsTopic))
+	err := g.refresh(g.env.Partitions(naming.GroupsTopic))
 	var names []string
 	for _, l := range g.logs {
 		for group := range l.byTopic[topic] {
@@ -105,16 +106,16 @@ func (g *Groups) ListFor(topic string) ([]string, error) {
 
 // Offsets returns the offsets that all groups have committed, by group. If some commits can't be read, it returns
 // an error and the others.
-func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
+func (g *Groups) Offsets() (map[string]map[naming.TopicPartition]int64, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	err := g.refresh(g.env.Partitions(layout.GroupsTopic))
-	all := map[string]map[layout.TopicPartition]int64{}
+	err := g.refresh(g.env.Partitions(naming.GroupsTopic))
+	all := map[string]map[naming.TopicPartition]int64{}
 	for _, l := range g.logs {
 		for name, group := range l.groups {
 			for tp, c := range g.current(group, 0) {
 				if all[name] == nil {
-					all[name] = make(map[layout.TopicPartition]int64, len(group.commits))
+					all[name] = make(map[naming.TopicPartition]int64, len(group.commits))
 				}
 				all[name][tp] = c.Offset
 			}
@@ -125,7 +126,7 @@ func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
 
 // Get returns the offsets that a group has committed. It returns ErrUnknownGroup if there are none. For a share
 // group, the error also is ErrShareGroup. It returns ErrMissingCommits if the offsets may be on another disk.
-func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) {
+func (g *Groups) Get(group string) (map[naming.TopicPartition]Committed, error) {
 	all, err := g.get(group, 0, true)
 	hasNone := errors.Is(err, ErrUnknownGroup) && !errors.Is(err, ErrShareGroup)
 	if hasNone && g.env.CheckMissing != nil {
@@ -136,12 +137,12 @@ func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) 
 
 // AsCommitted is like Get, but also returns negative offsets, as a broker does. Some clients commit −2 for the earliest offset.
 // It leaves missing partitions to the caller, who may have other disks.
-func (g *Groups) AsCommitted(group string) (map[layout.TopicPartition]Committed, error) {
+func (g *Groups) AsCommitted(group string) (map[naming.TopicPartition]Committed, error) {
 	return g.get(group, math.MinInt64, true)
 }
 
 // get returns the commits from an offset on. Unless whole is set, they may lack their metadata.
-func (g *Groups) get(group string, least int64, whole bool) (map[layout.TopicPartition]Committed, error) {
+func (g *Groups) get(group string, least int64, whole bool) (map[naming.TopicPartition]Committed, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	all, err := g.getLocked(group, least, whole)
@@ -151,12 +152,12 @@ func (g *Groups) get(group string, least int64, whole bool) (map[layout.TopicPar
 	return all, err
 }
 
-func (g *Groups) getLocked(group string, least int64, whole bool) (map[layout.TopicPartition]Committed, error) {
+func (g *Groups) getLocked(group string, least int64, whole bool) (map[naming.TopicPartition]Committed, error) {
 	logs := g.logsOf(group)
 	if err := g.refresh(logs); err != nil {
 		return nil, err
 	}
-	all := map[layout.TopicPartition]Committed{}
+	all := map[naming.TopicPartition]Committed{}
 	shares := false
 	for _, p := range logs {
 		current := g.current(g.logs[p].find(group), least)
@@ -184,7 +185,7 @@ func (g *Groups) getLocked(group string, least int64, whole bool) (map[layout.To
 }
 
 // stored returns the partitions of all commits of a group that were read, including those that aren't valid.
-func (g *Groups) stored(group string) (partitions []layout.TopicPartition) {
+func (g *Groups) stored(group string) (partitions []naming.TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range g.logsOf(group) {
@@ -199,7 +200,7 @@ func (g *Groups) stored(group string) (partitions []layout.TopicPartition) {
 // broker's log directory, these are all partitions: their total number is unknown.
 func (g *Groups) logsOf(group string) []*partition.Log {
 	if !g.env.Writable() {
-		return g.env.Partitions(layout.GroupsTopic)
+		return g.env.Partitions(naming.GroupsTopic)
 	}
 	if tp, ok := g.coordinator(group); ok {
 		if p, err := g.env.Partition(tp); err == nil {
@@ -274,7 +275,7 @@ func (g *Groups) isShareGroup(group string) bool {
 }
 
 // applies reports whether a commit is for the partition that has its name now.
-func (g *Groups) applies(tp layout.TopicPartition, c Committed) bool {
+func (g *Groups) applies(tp naming.TopicPartition, c Committed) bool {
 	topic, _ := g.env.Logs.Topic(tp.Topic)
 	return tp.CanExist() && (topic.Adopted || topic.ID == "" || c.mayBeFor(topic.ID))
 }

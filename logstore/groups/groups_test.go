@@ -9,6 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
@@ -17,9 +18,9 @@ import (
 func openBroker(t *testing.T, path string) *testStore {
 	t.Helper()
 	s := newStore(t, path, false)
-	dirs, err := filepath.Glob(filepath.Join(path, layout.GroupsTopic+"-*"))
+	dirs, err := filepath.Glob(filepath.Join(path, naming.GroupsTopic+"-*"))
 	if err != nil || len(dirs) == 0 {
-		t.Fatalf("no partitions of %s: %v", layout.GroupsTopic, err)
+		t.Fatalf("no partitions of %s: %v", naming.GroupsTopic, err)
 	}
 	for _, dir := range dirs {
 		tp, err := layout.ParseTopicPartition(filepath.Base(dir))
@@ -93,7 +94,7 @@ func TestPartitionFor(t *testing.T) {
 // committed.
 func TestGroupsFollow(t *testing.T) {
 	dir := t.TempDir()
-	name := filepath.Join(dir, layout.GroupsTopic+"-7", layout.SegmentFile(0, layout.SuffixLog))
+	name := filepath.Join(dir, naming.GroupsTopic+"-7", layout.SegmentFile(0, layout.SuffixLog))
 	if err := os.Mkdir(filepath.Dir(name), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +163,7 @@ func TestLag(t *testing.T) {
 	s.createTopic("a", 1, nil)
 	s.produce("a", "0", "1", "2", "3", "4")
 	s.commit("g", "a", 1)
-	tp := layout.TopicPartition{Topic: "a", Partition: 0}
+	tp := naming.TopicPartition{Topic: "a", Partition: 0}
 	if _, err := s.partitions[tp].Log.DeleteRecords(3); err != nil {
 		t.Fatal(err)
 	}

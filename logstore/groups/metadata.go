@@ -8,7 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 )
 
@@ -16,9 +16,9 @@ import (
 var errLostRecord = errors.New("the record with the metadata of a commit is damaged or deleted")
 
 // withMetadata returns commits of a partition of __consumer_offsets, and reads the metadata that isn't in memory.
-func withMetadata(p *partition.Log, commits commitMap) (map[layout.TopicPartition]Committed, error) {
+func withMetadata(p *partition.Log, commits commitMap) (map[naming.TopicPartition]Committed, error) {
 	all := withoutMetadata(commits)
-	lacking := map[int64]layout.TopicPartition{}
+	lacking := map[int64]naming.TopicPartition{}
 	for tp, c := range commits {
 		if c.lacksMetadata() {
 			lacking[c.at] = tp
@@ -38,8 +38,8 @@ func withMetadata(p *partition.Log, commits commitMap) (map[layout.TopicPartitio
 }
 
 // withoutMetadata is like withMetadata, but reads nothing.
-func withoutMetadata(commits commitMap) map[layout.TopicPartition]Committed {
-	all := make(map[layout.TopicPartition]Committed, len(commits))
+func withoutMetadata(commits commitMap) map[naming.TopicPartition]Committed {
+	all := make(map[naming.TopicPartition]Committed, len(commits))
 	for tp, c := range commits {
 		all[tp] = c.Committed
 	}

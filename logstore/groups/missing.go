@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // defaultPartitions is Kafka's default of offsets.topic.num.partitions.
@@ -25,7 +25,7 @@ func CheckMissing(group string, missing []int32, partitions int32, isExact bool)
 		number := coordinator.PartitionFor(group, count)
 		if number >= partitions || slices.Contains(missing, number) {
 			return fmt.Errorf("%w, because the log directories lack %s-%d: try the other brokers' disks as well, "+
-				"or give --accept-loss to treat the group as new", ErrMissingCommits, layout.GroupsTopic, number)
+				"or give --accept-loss to treat the group as new", ErrMissingCommits, naming.GroupsTopic, number)
 		}
 	}
 	return nil

@@ -3,7 +3,7 @@ package groups
 import (
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 )
 
@@ -35,7 +35,7 @@ func (l *commitLog) addPending(producer, first int64, r *batch.Record) {
 		l.open[producer].groups = append(l.open[producer].groups, g)
 		l.count(pendingGroup, 1)
 	}
-	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
+	tp := naming.TopicPartition{Topic: c.Topic, Partition: c.Partition}
 	stored := newStored(&c, r.Offset)
 	stored.Metadata = "" // the record is read again when the transaction has ended
 	l.countCommit(g, tp, g.pending[producer][tp], true, -1)

@@ -3,7 +3,7 @@ package groups
 import (
 	"errors"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Position is the position of a consumer group in a partition.
@@ -21,7 +21,7 @@ type Position struct {
 }
 
 // Position returns the position of a group in a partition.
-func (g *Groups) Position(group string, tp layout.TopicPartition) (Position, error) {
+func (g *Groups) Position(group string, tp naming.TopicPartition) (Position, error) {
 	p, err := g.env.Partition(tp)
 	if err != nil {
 		return Position{}, err
@@ -34,7 +34,7 @@ func (g *Groups) Position(group string, tp layout.TopicPartition) (Position, err
 }
 
 // PositionIn returns the position of a group with some commits in a partition whose log goes from start up to end.
-func PositionIn(tp layout.TopicPartition, commits map[layout.TopicPartition]Committed, start, end int64) Position {
+func PositionIn(tp naming.TopicPartition, commits map[naming.TopicPartition]Committed, start, end int64) Position {
 	c, known := commits[tp]
 	at := Position{Committed: c, Next: min(max(c.Offset, start), end)}
 	at.Lag = end - at.Next

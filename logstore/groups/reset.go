@@ -8,7 +8,7 @@ import (
 	"log/slog"
 
 	"klogfs/batch"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 )
 
@@ -20,10 +20,10 @@ import (
 // that log, also those in open transactions. It waits until __consumer_offsets is open, but for no other log.
 func (g *Groups) BeforeAppend(p *partition.Log) error {
 	own := p.TopicPartition()
-	if g.allReset.Load() || !g.env.Writable() || own.Topic == layout.GroupsTopic {
+	if g.allReset.Load() || !g.env.Writable() || own.Topic == naming.GroupsTopic {
 		return nil
 	}
-	for _, log := range g.env.Partitions(layout.GroupsTopic) {
+	for _, log := range g.env.Partitions(naming.GroupsTopic) {
 		if err := log.AwaitReady(context.Background()); err != nil {
 			return err
 		}
@@ -31,14 +31,14 @@ func (g *Groups) BeforeAppend(p *partition.Log) error {
 	g.committing.Lock()
 	defer g.committing.Unlock()
 	// A reset is an append to __consumer_offsets, which groups can read, too.
-	unread, err := g.reset(func(tp layout.TopicPartition) bool { return tp == own || tp.Topic == layout.GroupsTopic })
+	unread, err := g.reset(func(tp naming.TopicPartition) bool { return tp == own || tp.Topic == naming.GroupsTopic })
 	mayHaveLost := !p.Dir.Clean.Load() || p.Lost() != nil
 	if mayHaveLost && unread != nil {
 		const wayOut = "remove the cause and start again, or give up the offsets in that partition: stop klogfs, and move the partition's directory out of the store"
 		err = errors.Join(err, fmt.Errorf("%w: %s", unread, wayOut))
 	}
 	if err != nil {
-		return fmt.Errorf("%s takes no writes until the offsets committed for it are checked, which needs %s: %w", own, layout.GroupsTopic, err)
+		return fmt.Errorf("%s takes no writes until the offsets committed for it are checked, which needs %s: %w", own, naming.GroupsTopic, err)
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func (g *Groups) resetAll() {
 	if !g.env.Writable() {
 		return
 	}
-	err := errors.Join(g.reset(func(layout.TopicPartition) bool { return true }))
+	err := errors.Join(g.reset(func(naming.TopicPartition) bool { return true }))
 	if err == nil {
 		g.allReset.Store(true)
 	} else if !g.env.Logs.Closed.Load() {
@@ -58,11 +58,11 @@ func (g *Groups) resetAll() {
 
 // reset durably resets the offsets past the ends of the selected logs. unread is the error if some commits can't be read,
 // and err that of writing the others. The caller must hold committing.
-func (g *Groups) reset(selected func(layout.TopicPartition) bool) (unread, err error) {
+func (g *Groups) reset(selected func(naming.TopicPartition) bool) (unread, err error) {
 	var resets []reset
 	var readable []*partition.Log
 	g.mu.Lock()
-	for _, log := range g.env.Partitions(layout.GroupsTopic) {
+	for _, log := range g.env.Partitions(naming.GroupsTopic) {
 		if failed := g.refresh([]*partition.Log{log}); failed != nil {
 			unread = cmp.Or(unread, failed)
 			continue
@@ -89,7 +89,7 @@ func (g *Groups) reset(selected func(layout.TopicPartition) bool) (unread, err e
 type reset struct {
 	log     *partition.Log // the partition of __consumer_offsets with the old ones
 	group   string
-	commits map[layout.TopicPartition]Committed
+	commits map[naming.TopicPartition]Committed
 	// producer has the open transaction that they belong to. It is noProducer if they count at once.
 	producer int64
 }
@@ -98,10 +98,10 @@ const noProducer = -1
 
 // resetsIn returns the resets that a partition of __consumer_offsets needs. Each is right without the others, because a
 // crash or a marker may come between them. The caller must hold mu.
-func (g *Groups) resetsIn(log *partition.Log, selected func(layout.TopicPartition) bool) []reset {
+func (g *Groups) resetsIn(log *partition.Log, selected func(naming.TopicPartition) bool) []reset {
 	var resets []reset
 	add := func(producer int64, group *groupCommits, commits commitMap) {
-		lowered := map[layout.TopicPartition]Committed{}
+		lowered := map[naming.TopicPartition]Committed{}
 		for tp, c := range commits {
 			if !selected(tp) || c.isVoid() {
 				continue
@@ -126,7 +126,7 @@ func (g *Groups) resetsIn(log *partition.Log, selected func(layout.TopicPartitio
 
 // limit returns the commit that replaces c, and true, if c is past the end of its log. The newest record wins, also over
 // an open transaction that rewinds the group. So the new offset is never above the one in that transaction.
-func (g *Groups) limit(group *groupCommits, tp layout.TopicPartition, c Committed) (_ Committed, past bool) {
+func (g *Groups) limit(group *groupCommits, tp naming.TopicPartition, c Committed) (_ Committed, past bool) {
 	p, err := g.env.Partition(tp)
 	if err != nil || p.CheckOpen() != nil || c.Offset <= p.EndOffset() || !g.applies(tp, c) {
 		return c, false

@@ -2,7 +2,7 @@ package groups
 
 import (
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 )
 
@@ -20,7 +20,7 @@ func (r *room) mostPending() int { return r.limit / 4 }
 
 // checkRoom returns coordinator.ErrNoRoom if a group can't add commits to its partition of __consumer_offsets. The caller must
 // hold committing.
-func (g *Groups) checkRoom(p *partition.Log, group string, commits map[layout.TopicPartition]Committed, pending bool) error {
+func (g *Groups) checkRoom(p *partition.Log, group string, commits map[naming.TopicPartition]Committed, pending bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var has groupCommits
@@ -43,7 +43,7 @@ func (g *Groups) checkRoom(p *partition.Log, group string, commits map[layout.To
 		return g.room.used.all >= g.room.limit && (growth.New || pending && g.room.used.pending >= g.room.mostPending())
 	}
 	if isFull() {
-		_ = g.refresh(g.env.Partitions(layout.GroupsTopic)) // for deletions and markers; readers get the error
+		_ = g.refresh(g.env.Partitions(naming.GroupsTopic)) // for deletions and markers; readers get the error
 	}
 	if isFull() {
 		return coordinator.CommitsFull("delete unused groups with klogfs groups --delete, or end open transactions")

@@ -11,15 +11,15 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore/layout"
 )
 
 // commitsFor returns commits for the first partitions of topic t.
-func commitsFor(partitions int32, offset int64, metadata string) map[layout.TopicPartition]Committed {
-	commits := map[layout.TopicPartition]Committed{}
+func commitsFor(partitions int32, offset int64, metadata string) map[naming.TopicPartition]Committed {
+	commits := map[naming.TopicPartition]Committed{}
 	for i := range partitions {
-		commits[layout.TopicPartition{Topic: "t", Partition: i}] = Committed{Offset: offset, Metadata: metadata}
+		commits[naming.TopicPartition{Topic: "t", Partition: i}] = Committed{Offset: offset, Metadata: metadata}
 	}
 	return commits
 }
@@ -77,7 +77,7 @@ func TestStoreOverItsLimit(t *testing.T) {
 		all, err := s.Get(group)
 		must(t, err)
 		for number, want := range map[int32]string{0: "in a transaction", 2: "longer", 9: ""} {
-			if got := all[layout.TopicPartition{Topic: "t", Partition: number}].Metadata; got != metadata(i)+want {
+			if got := all[naming.TopicPartition{Topic: "t", Partition: number}].Metadata; got != metadata(i)+want {
 				t.Fatalf("partition %d of %s has %d bytes of metadata, want %q at the end", number, group, len(got), want)
 			}
 		}

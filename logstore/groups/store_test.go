@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/config"
@@ -26,11 +27,11 @@ type testStore struct {
 	*Groups
 	t          testing.TB
 	dir        *testlog.Dir
-	partitions map[layout.TopicPartition]*view.Views
+	partitions map[naming.TopicPartition]*view.Views
 }
 
 func newStore(t testing.TB, path string, own bool) *testStore {
-	s := &testStore{t: t, dir: testlog.NewDir(path, own), partitions: map[layout.TopicPartition]*view.Views{}}
+	s := &testStore{t: t, dir: testlog.NewDir(path, own), partitions: map[naming.TopicPartition]*view.Views{}}
 	s.open(own)
 	return s
 }
@@ -50,7 +51,7 @@ func (s *testStore) restart() {
 func (s *testStore) open(writable bool) {
 	s.Groups = New(Env{
 		Logs: s.dir.Env, Config: config.Server{config.OffsetsPartitions: "3"}, Writable: func() bool { return writable },
-		Partition: func(tp layout.TopicPartition) (*partition.Log, error) {
+		Partition: func(tp naming.TopicPartition) (*partition.Log, error) {
 			if p := s.partitions[tp]; p != nil {
 				return p.Log, nil
 			}
@@ -74,7 +75,7 @@ func (s *testStore) open(writable bool) {
 }
 
 // openViews opens the log of a partition, and creates it if it has no directory.
-func (s *testStore) openViews(tp layout.TopicPartition) *view.Views {
+func (s *testStore) openViews(tp naming.TopicPartition) *view.Views {
 	s.t.Helper()
 	v := view.New(view.NewOptions(), func(o partition.Observer) *partition.Log { return s.dir.Log(tp, o) })
 	s.dir.OpenLog(s.t, v.Log)
@@ -84,7 +85,7 @@ func (s *testStore) openViews(tp layout.TopicPartition) *view.Views {
 func (s *testStore) createTopic(name string, partitions int32, config map[string]string) {
 	s.dir.Topics[name] = layout.Topic{ID: layout.NewUUID(), Partitions: partitions, Config: config}
 	for i := range partitions {
-		tp := layout.TopicPartition{Topic: name, Partition: i}
+		tp := naming.TopicPartition{Topic: name, Partition: i}
 		s.partitions[tp] = s.openViews(tp)
 	}
 }
@@ -92,7 +93,7 @@ func (s *testStore) createTopic(name string, partitions int32, config map[string
 // deleteTopic deletes a topic with one partition.
 func (s *testStore) deleteTopic(name string) {
 	s.t.Helper()
-	tp := layout.TopicPartition{Topic: name, Partition: 0}
+	tp := naming.TopicPartition{Topic: name, Partition: 0}
 	p := s.partitions[tp]
 	delete(s.partitions, tp)
 	if err := errors.Join(p.Log.Drop(), layout.RemoveAll(p.Log.Env.Disk, p.Log.Env.Dir)); err != nil {
@@ -103,7 +104,7 @@ func (s *testStore) deleteTopic(name string) {
 // produce appends a record for each line to partition 0 of a topic.
 func (s *testStore) produce(topic string, lines ...string) {
 	s.t.Helper()
-	p := s.partitions[layout.TopicPartition{Topic: topic, Partition: 0}]
+	p := s.partitions[naming.TopicPartition{Topic: topic, Partition: 0}]
 	if _, err := produce.NewLineWriter(produce.New(p.Log), format.Values).Write([]byte(strings.Join(lines, "\n") + "\n")); err != nil {
 		s.t.Fatal(err)
 	}
@@ -112,7 +113,7 @@ func (s *testStore) produce(topic string, lines ...string) {
 // commit commits an offset for partition 0 of a topic.
 func (s *testStore) commit(group, topic string, offset int64) {
 	s.t.Helper()
-	if err := s.Commit(group, map[layout.TopicPartition]int64{{Topic: topic, Partition: 0}: offset}); err != nil {
+	if err := s.Commit(group, map[naming.TopicPartition]int64{{Topic: topic, Partition: 0}: offset}); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -3,14 +3,14 @@ package groups
 import (
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
 
 // PartitionOf returns the partition of __consumer_offsets that a transaction needs in order to commit offsets for a group.
 // It creates that topic if necessary.
-func (g *Groups) PartitionOf(group string) (tp layout.TopicPartition, err error) {
+func (g *Groups) PartitionOf(group string) (tp naming.TopicPartition, err error) {
 	err = g.change(group, func() error {
 		p, err := g.openLog(group)
 		if err == nil {
@@ -22,7 +22,7 @@ func (g *Groups) PartitionOf(group string) (tp layout.TopicPartition, err error)
 }
 
 // RecordInTransaction is like Record, but the commits count only once a marker commits the producer's transaction.
-func (g *Groups) RecordInTransaction(producer int64, epoch int16, group string, commits map[layout.TopicPartition]Committed) error {
+func (g *Groups) RecordInTransaction(producer int64, epoch int16, group string, commits map[naming.TopicPartition]Committed) error {
 	return g.recordInRoom(group, commits, true, func(p *partition.Log, records []coordinator.OffsetCommit) error {
 		_, err := appendInTransaction(p, producer, epoch, records)
 		return err
@@ -46,10 +46,10 @@ func appendInTransaction(p *partition.Log, producer int64, epoch int16, commits 
 }
 
 // Pending returns the partitions for which open transactions have commits of a group. Get doesn't return these commits.
-func (g *Groups) Pending(group string) (map[layout.TopicPartition]bool, error) {
+func (g *Groups) Pending(group string) (map[naming.TopicPartition]bool, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	logs, pending := g.logsOf(group), map[layout.TopicPartition]bool{}
+	logs, pending := g.logsOf(group), map[naming.TopicPartition]bool{}
 	if err := g.refresh(logs); err != nil {
 		return nil, err
 	}

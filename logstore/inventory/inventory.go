@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"
@@ -31,7 +32,7 @@ type Replica struct {
 
 // IsCurrentMetadata reports whether a log is a metadata log that describes its disk. An adopted store has an outdated one.
 func IsCurrentMetadata(log *partition.Log) bool {
-	return log.TopicPartition() == layout.TopicPartition{Topic: layout.MetadataTopic} && !log.Dir.Marked()
+	return log.TopicPartition() == naming.TopicPartition{Topic: layout.MetadataTopic} && !log.Dir.Marked()
 }
 
 // Origin tells where the description of a topic is from.
@@ -160,7 +161,7 @@ func (t *Topic) SeemsCompacted() bool {
 
 // HasState reports whether the topic has the state of a coordinator, which retention must never delete.
 func (t *Topic) HasState() bool {
-	return t.Name == layout.GroupsTopic || t.Name == layout.TransactionsTopic
+	return t.Name == naming.GroupsTopic || t.Name == naming.TransactionsTopic
 }
 
 // namesakes has the logs of the topics with one name, by topic ID.

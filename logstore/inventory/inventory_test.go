@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/layout"
@@ -39,7 +40,7 @@ func TestTake(t *testing.T) {
 		{"recorded-1", "r"},
 		{"bare-1", ""},
 		{"bare-20261217", ""},
-		{layout.GroupsTopic + "-0", "g"},
+		{naming.GroupsTopic + "-0", "g"},
 		{layout.MetadataTopic + "-0", "m"},
 	} {
 		dir := t.TempDir()
@@ -61,7 +62,7 @@ func TestTake(t *testing.T) {
 		"elsewhere":        `"far" 1 map[], logs [], strays [], namesakes false`,
 		"recorded":         `"r" 2 map[from:marker], logs [1], strays [], namesakes false`,
 		"bare":             `"" 2 map[], logs [1 20261217], strays [20261217], namesakes false`,
-		layout.GroupsTopic: `"g" 1 map[cleanup.policy:compact], logs [0], strays [], namesakes false`,
+		naming.GroupsTopic: `"g" 1 map[cleanup.policy:compact], logs [0], strays [], namesakes false`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(found.Invalid) != 1 {
 		t.Errorf("%s\ninvalid: %v", diff, found.Invalid)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/disk"
@@ -29,7 +30,7 @@ func newTopic(t *testing.T, config map[string]string) testTopic {
 	d := testlog.NewDir(t.TempDir(), true)
 	d.Topics["t"] = layout.Topic{Config: config}
 	d.Env.Segments = segment.NewShared(disk.OS{}, time.Now, segment.Limits{Files: 10, Indexes: 1 << 20, Decoded: 1 << 20, Budget: 8 << 20})
-	p := produce.New(d.Open(t, layout.TopicPartition{Topic: "t"}))
+	p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t"}))
 	return testTopic{Topic{New(p.Log, NewBudget(1<<20, disk.OS{}, ""))}, p, d.Env.Segments.Budget, t}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
@@ -121,7 +122,7 @@ func TestListAfterDeletedRecords(t *testing.T) {
 	var topic Topic
 	var partitions []*produce.Producer
 	for i := range int32(2) {
-		p := produce.New(d.Open(t, layout.TopicPartition{Topic: "t", Partition: i}))
+		p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t", Partition: i}))
 		partitions, topic = append(partitions, p), append(topic, New(p.Log, budget))
 	}
 	k := []byte("k")

@@ -6,6 +6,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+
+	"klogfs/internal/kafka/naming"
 )
 
 // Names of files that record the state of logs. They are in the log directory itself, except
@@ -69,26 +71,26 @@ func appendCheckpoint(dst []byte, entries []string) []byte {
 }
 
 // ParseOffsets decodes a checkpoint file that has an offset for each topic-partition.
-func ParseOffsets(file []byte) (map[TopicPartition]int64, error) {
+func ParseOffsets(file []byte) (map[naming.TopicPartition]int64, error) {
 	entries, err := parseCheckpoint(file, 3)
 	if err != nil {
 		return nil, err
 	}
-	offsets := make(map[TopicPartition]int64, len(entries))
+	offsets := make(map[naming.TopicPartition]int64, len(entries))
 	for _, e := range entries {
 		partition, err1 := strconv.ParseInt(e[1], 10, 32)
 		offset, err2 := strconv.ParseInt(e[2], 10, 64)
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
 		}
-		offsets[TopicPartition{Topic: e[0], Partition: int32(partition)}] = offset
+		offsets[naming.TopicPartition{Topic: e[0], Partition: int32(partition)}] = offset
 	}
 	return offsets, nil
 }
 
 // AppendOffsets appends a checkpoint file with an offset for each topic-partition to dst. The
 // entries are sorted as text.
-func AppendOffsets(dst []byte, offsets map[TopicPartition]int64) []byte {
+func AppendOffsets(dst []byte, offsets map[naming.TopicPartition]int64) []byte {
 	entries := make([]string, 0, len(offsets))
 	for tp, offset := range offsets {
 		entries = append(entries, fmt.Sprintf("%s %d %d", tp.Topic, tp.Partition, offset))

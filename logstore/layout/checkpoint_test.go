@@ -5,10 +5,12 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"klogfs/internal/kafka/naming"
 )
 
 func TestOffsetsCheckpoint(t *testing.T) {
-	for file, want := range map[string]map[TopicPartition]int64{
+	for file, want := range map[string]map[naming.TopicPartition]int64{
 		"0\n0\n":                       {},
 		"0\n1\norders 0 42\n":          {{Topic: "orders", Partition: 0}: 42},
 		"0\n3\na 0 1\na 10 3\nb 0 2\n": {{Topic: "a", Partition: 0}: 1, {Topic: "a", Partition: 10}: 3, {Topic: "b", Partition: 0}: 2},

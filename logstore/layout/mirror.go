@@ -6,6 +6,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"klogfs/internal/kafka/naming"
 )
 
 // Files at the root of a mirror: a log directory that is a copy of a cluster.
@@ -149,7 +151,7 @@ const (
 
 // AsideName returns the name of a directory for records that a mirror sets aside at a time. The name of a long
 // topic is shortened.
-func AsideName(tp TopicPartition, at time.Time) string {
+func AsideName(tp naming.TopicPartition, at time.Time) string {
 	const longest = 200
 	tp.Topic = tp.Topic[:min(len(tp.Topic), longest)]
 	return tp.String() + "." + at.UTC().Format(asideTime) + asideSuffix

@@ -9,21 +9,17 @@ import (
 	"klogfs/internal/kafka/naming"
 )
 
-// TopicPartition identifies a partition by its fields Topic and Partition. Its method String returns the name of the
-// partition's directory, such as orders-0, and CanExist reports whether a log directory can have the partition.
-type TopicPartition = naming.TopicPartition
-
 // ParseTopicPartition parses the name of a partition's directory, as returned by String. It
 // returns ErrInvalidTopic or ErrNameTooLong for any other name.
-func ParseTopicPartition(name string) (TopicPartition, error) {
+func ParseTopicPartition(name string) (naming.TopicPartition, error) {
 	dash := strings.LastIndexByte(name, '-')
 	if dash < 1 {
-		return TopicPartition{}, fmt.Errorf("%q is not <topic>-<partition>: %w", name, ErrInvalidTopic)
+		return naming.TopicPartition{}, fmt.Errorf("%q is not <topic>-<partition>: %w", name, ErrInvalidTopic)
 	}
 	number, err := strconv.ParseInt(name[dash+1:], 10, 32)
-	tp := TopicPartition{Topic: name[:dash], Partition: int32(number)}
+	tp := naming.TopicPartition{Topic: name[:dash], Partition: int32(number)}
 	if err != nil || number < 0 || tp.String() != name {
-		return TopicPartition{}, fmt.Errorf("%q does not end in a partition number: %w", name, ErrInvalidTopic)
+		return naming.TopicPartition{}, fmt.Errorf("%q does not end in a partition number: %w", name, ErrInvalidTopic)
 	}
 	return tp, ValidateTopic(tp.Topic)
 }
@@ -115,14 +111,5 @@ func ParseSegmentFile(name string) (base int64, suffix string, ok bool) {
 	return base, name[digits:], true
 }
 
-// Topics in which brokers keep their state (org.apache.kafka.common.internals.Topic).
-const (
-	// MetadataTopic is the cluster's metadata log.
-	MetadataTopic = "__cluster_metadata"
-	// GroupsTopic has the offsets that consumer groups committed.
-	GroupsTopic = naming.GroupsTopic
-	// TransactionsTopic has the state of transactions.
-	TransactionsTopic = naming.TransactionsTopic
-	// SharesTopic has the state of share groups.
-	SharesTopic = naming.SharesTopic
-)
+// MetadataTopic is the cluster's metadata log. Package naming has the other topics in which brokers keep their state.
+const MetadataTopic = "__cluster_metadata"

@@ -10,12 +10,12 @@ import (
 
 func TestParseTopicPartition(t *testing.T) {
 	long := strings.Repeat("x", naming.MaxTopicLength)
-	for name, want := range map[string]TopicPartition{
+	for name, want := range map[string]naming.TopicPartition{
 		"orders-0":              {Topic: "orders", Partition: 0},
 		"a-b-12":                {Topic: "a-b", Partition: 12},
 		"x--1":                  {Topic: "x-", Partition: 1},
 		"...-2147483647":        {Topic: "...", Partition: 2147483647},
-		"__consumer_offsets-49": {Topic: GroupsTopic, Partition: 49},
+		"__consumer_offsets-49": {Topic: naming.GroupsTopic, Partition: 49},
 		long + "-0":             {Topic: long, Partition: 0},
 	} {
 		got, err := ParseTopicPartition(name)

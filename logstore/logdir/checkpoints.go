@@ -7,13 +7,14 @@ import (
 	"maps"
 	"path/filepath"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
 // Checkpoints contains the recovery points and log start offsets of the checkpoint files. It is
 // immutable: new checkpoints replace it.
 type Checkpoints struct {
-	RecoveryPoints, LogStarts map[layout.TopicPartition]int64
+	RecoveryPoints, LogStarts map[naming.TopicPartition]int64
 }
 
 // Checkpoints returns the current checkpoints.
@@ -28,7 +29,7 @@ func (d *Dir) Checkpoints() *Checkpoints {
 // For each file, it calls report with the path and the error, or with nil. ReadCheckpoints also finds
 // out whether the last shutdown was clean.
 func (d *Dir) ReadCheckpoints(report func(path string, err error)) error {
-	read := func(name string) map[layout.TopicPartition]int64 {
+	read := func(name string) map[naming.TopicPartition]int64 {
 		offsets, err := d.readOffsets(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
@@ -43,7 +44,7 @@ func (d *Dir) ReadCheckpoints(report func(path string, err error)) error {
 	return layout.IgnoreMissing(err)
 }
 
-func (d *Dir) readOffsets(name string) (map[layout.TopicPartition]int64, error) {
+func (d *Dir) readOffsets(name string) (map[naming.TopicPartition]int64, error) {
 	file, err := layout.ReadFile(d.disk, filepath.Join(d.Path, name))
 	if err != nil {
 		return nil, err
@@ -53,7 +54,7 @@ func (d *Dir) readOffsets(name string) (map[layout.TopicPartition]int64, error) 
 
 // ReadRecoveryPoint returns the recovery point that the checkpoint file has now. A broker may have
 // written it since ReadCheckpoints was called.
-func (d *Dir) ReadRecoveryPoint(tp layout.TopicPartition) (int64, error) {
+func (d *Dir) ReadRecoveryPoint(tp naming.TopicPartition) (int64, error) {
 	offsets, err := d.readOffsets(layout.RecoveryPointFile)
 	if err = layout.IgnoreMissing(err); err != nil {
 		return 0, fmt.Errorf("read the recovery point of %s: %w", tp, err)
@@ -63,8 +64,8 @@ func (d *Dir) ReadRecoveryPoint(tp layout.TopicPartition) (int64, error) {
 
 // ForgetUnknown removes the offsets of all partitions for which known returns false. They belong to deleted
 // partitions, and must not apply to later ones with the same name. Call it before the logs are opened.
-func (d *Dir) ForgetUnknown(known func(layout.TopicPartition) bool) {
-	unknown := func(tp layout.TopicPartition, _ int64) bool { return !known(tp) }
+func (d *Dir) ForgetUnknown(known func(naming.TopicPartition) bool) {
+	unknown := func(tp naming.TopicPartition, _ int64) bool { return !known(tp) }
 	c := d.Checkpoints()
 	maps.DeleteFunc(c.RecoveryPoints, unknown)
 	maps.DeleteFunc(c.LogStarts, unknown)
@@ -82,7 +83,7 @@ func (d *Dir) WriteCheckpoints(collect func(*Checkpoints)) error {
 		return nil
 	}
 	written := d.calls.Load()
-	c := &Checkpoints{RecoveryPoints: map[layout.TopicPartition]int64{}, LogStarts: map[layout.TopicPartition]int64{}}
+	c := &Checkpoints{RecoveryPoints: map[naming.TopicPartition]int64{}, LogStarts: map[naming.TopicPartition]int64{}}
 	collect(c)
 	known, err := d.Checkpoints(), error(nil)
 	keep := keptForDeletion
@@ -115,7 +116,7 @@ func raisesLogStart(old, next *Checkpoints) bool {
 
 // MayContain reports whether the checkpoint files may contain a recovery point or a log start
 // offset of a partition.
-func (d *Dir) MayContain(tp layout.TopicPartition) bool {
+func (d *Dir) MayContain(tp naming.TopicPartition) bool {
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	c := d.Checkpoints()

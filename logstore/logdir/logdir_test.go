@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk/memdisk"
-	"klogfs/logstore/layout"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -52,7 +52,7 @@ func TestCheckpointsAreWrittenOnce(t *testing.T) {
 	if err := disk.Mkdir("/log"); err != nil {
 		t.Fatal(err)
 	}
-	d, tp := New(disk, slog.New(slog.DiscardHandler), "/log"), layout.TopicPartition{Topic: "t"}
+	d, tp := New(disk, slog.New(slog.DiscardHandler), "/log"), naming.TopicPartition{Topic: "t"}
 	var offset, collected atomic.Int64
 	var call func()
 	var calls sync.WaitGroup

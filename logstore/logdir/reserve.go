@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/base/system"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 )
@@ -49,7 +50,7 @@ func (r *reserve) fileSize() int64 {
 }
 
 // CountPartition makes the reserve cover a partition that was added, or with an n of −1, no longer one that was removed.
-func (d *Dir) CountPartition(tp layout.TopicPartition, n int64) {
+func (d *Dir) CountPartition(tp naming.TopicPartition, n int64) {
 	const numbers = len(" 99999 9223372036854775807\n")
 	d.reserve.checkpointBytes.Add(n * int64(len(tp.Topic)+numbers))
 }

@@ -10,13 +10,14 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/layout"
 )
 
 func TestReadOfBroker(t *testing.T) {
-	m, err := Read(testlog.NewDir(fixture.Unpack(t, "logs"), false).Open(t, layout.TopicPartition{Topic: layout.MetadataTopic}))
+	m, err := Read(testlog.NewDir(fixture.Unpack(t, "logs"), false).Open(t, naming.TopicPartition{Topic: layout.MetadataTopic}))
 	if err != nil {
 		t.Fatal(err)
 	}

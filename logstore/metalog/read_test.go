@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/format"
@@ -23,7 +24,7 @@ func TestMain(m *testing.M) { fixture.Main(m) }
 // TestSnapshot: records that were deleted from the log are read from its newest snapshot.
 func TestSnapshot(t *testing.T) {
 	dir := fixture.Unpack(t, "logs")
-	tp := layout.TopicPartition{Topic: layout.MetadataTopic, Partition: 0}
+	tp := naming.TopicPartition{Topic: layout.MetadataTopic, Partition: 0}
 	meta := filepath.Join(dir, tp.String())
 	all, err := os.ReadFile(filepath.Join(meta, layout.SegmentFile(0, layout.SuffixLog)))
 	if err != nil {
@@ -66,7 +67,7 @@ func configRecord(topic, key, value string) []byte {
 // TestNewerSnapshot checks that a snapshot replaces what was read before, if the log has lost the
 // records between them.
 func TestNewerSnapshot(t *testing.T) {
-	log := testlog.NewDir(t.TempDir(), true).Open(t, layout.TopicPartition{Topic: layout.MetadataTopic, Partition: 0})
+	log := testlog.NewDir(t.TempDir(), true).Open(t, naming.TopicPartition{Topic: layout.MetadataTopic, Partition: 0})
 	p := produce.New(log)
 	if _, err := p.Append(format.ProducerRecord{Value: configRecord("t", "cleanup.policy", "compact")}); err != nil {
 		t.Fatal(err)
@@ -100,7 +101,7 @@ func TestNewerSnapshot(t *testing.T) {
 // TestTruncatedLog checks that truncated records don't apply anymore, even if as many are appended
 // afterwards.
 func TestTruncatedLog(t *testing.T) {
-	log := testlog.NewDir(t.TempDir(), true).Open(t, layout.TopicPartition{Topic: layout.MetadataTopic, Partition: 0})
+	log := testlog.NewDir(t.TempDir(), true).Open(t, naming.TopicPartition{Topic: layout.MetadataTopic, Partition: 0})
 	set := func(key, value string) {
 		t.Helper()
 		if _, err := produce.New(log).Append(format.ProducerRecord{Value: configRecord("t", key, value)}); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/config"
@@ -31,7 +32,7 @@ type testStore struct {
 	env    *Env
 	dir    *logdir.Dir
 	topic  config.Topic
-	logs   map[layout.TopicPartition]*Log
+	logs   map[naming.TopicPartition]*Log
 	output *fixture.Buffer // of the logger
 }
 
@@ -51,7 +52,7 @@ func openStore(t testing.TB, dir string, opts options) *testStore {
 	if opts.disk == nil {
 		opts.disk = disk.OS{}
 	}
-	s := &testStore{topic: config.NewTopic(nil, opts.topic, batch.CodecNone), logs: map[layout.TopicPartition]*Log{}, output: new(fixture.Buffer)}
+	s := &testStore{topic: config.NewTopic(nil, opts.topic, batch.CodecNone), logs: map[naming.TopicPartition]*Log{}, output: new(fixture.Buffer)}
 	log := slog.New(slog.NewTextHandler(s.output, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	if _, err := opts.disk.Stat(dir); err != nil {
 		if err := opts.disk.Mkdir(dir); err != nil {

@@ -146,9 +146,9 @@ func (p *Log) RecordLoss() {
 
 // missingBelow returns the offsets that are missing at the end of a log that was durable up to an
 // offset, or nil.
-func (p *Log) missingBelow(durable int64) *OffsetRange {
+func (p *Log) missingBelow(durable int64) *layout.OffsetRange {
 	if end := p.EndOffset(); end < durable {
-		return &OffsetRange{From: end, To: durable}
+		return &layout.OffsetRange{From: end, To: durable}
 	}
 	return nil
 }

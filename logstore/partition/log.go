@@ -13,6 +13,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/lasting"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
@@ -119,7 +120,7 @@ type opening struct {
 	// gotRecord is set once Env.AfterFirstRecord has returned.
 	gotRecord atomic.Bool
 	// lost has the offsets that were missing at the end.
-	lost atomic.Pointer[OffsetRange]
+	lost atomic.Pointer[layout.OffsetRange]
 }
 
 // syncing is the state of syncing the log. syncMu is held while the log is synced and its recovery
@@ -134,7 +135,7 @@ type syncing struct {
 
 // New returns the log of a partition in a log directory. Call Open or CreateNew before any other
 // use.
-func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
+func New(e *Env, tp naming.TopicPartition, d *logdir.Dir, o Observer) *Log {
 	p := &Log{
 		Env: &segment.Env{
 			Shared: e.Segments, Disk: e.Segments.Disk, Log: e.Log.With(slog.String("partition", tp.String())),
@@ -158,7 +159,7 @@ func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
 func (p *Log) Name() string { return p.Env.TopicPartition.String() }
 
 // TopicPartition returns the topic and the number of the partition.
-func (p *Log) TopicPartition() layout.TopicPartition { return p.Env.TopicPartition }
+func (p *Log) TopicPartition() naming.TopicPartition { return p.Env.TopicPartition }
 
 // ID returns a number that no other partition has had since the store was opened, not even one
 // with the same name.

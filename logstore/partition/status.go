@@ -37,7 +37,7 @@ type Status struct {
 	// deleting them and the segments after them.
 	Future []FutureSegment `json:"future,omitempty"`
 	// Lost has the offsets that are below the recovery point but missing at the end of the log.
-	Lost *OffsetRange `json:"lost,omitempty"`
+	Lost *layout.OffsetRange `json:"lost,omitempty"`
 	// Cut has what the last start removed from the end of our own log.
 	Cut []Cut `json:"cut,omitempty"`
 	// Torn describes the bytes after the last complete batch of a broker's log.
@@ -57,9 +57,6 @@ type Status struct {
 	Offline string `json:"offline,omitempty"`
 }
 
-// OffsetRange is the offsets from From up to, but not including, To.
-type OffsetRange = layout.OffsetRange
-
 // FutureSegment is a segment with a timestamp later than now.
 type FutureSegment struct {
 	Segment int64 `json:"segment"`
@@ -73,7 +70,7 @@ func (p *Log) CorruptBatches() int { return p.damagedBatches.count() }
 
 // Lost returns the offsets that are below the recovery point but missing at the end of the log,
 // or nil. For our own log, these are the ones that were missing when it was opened.
-func (p *Log) Lost() *OffsetRange {
+func (p *Log) Lost() *layout.OffsetRange {
 	if !p.Env.Own {
 		return p.missingBelow(p.Durable())
 	}

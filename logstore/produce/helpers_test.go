@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/config"
@@ -29,7 +30,7 @@ func newProducer(t testing.TB, topic map[string]string) (*Producer, *memdisk.Dis
 	dir := logdir.New(d, log, "/log")
 	dir.Own = true
 	e := testlog.NewEnv(d, log, func() time.Time { return time.UnixMilli(testNow) })
-	p := New(partition.New(e, layout.TopicPartition{Topic: "t"}, dir, testlog.Observer{}))
+	p := New(partition.New(e, naming.TopicPartition{Topic: "t"}, dir, testlog.Observer{}))
 	c := config.NewTopic(nil, topic, batch.CodecNone)
 	p.Env.Config.Store(&c)
 	if err := d.Mkdir(dir.Path); err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
@@ -57,7 +58,7 @@ func oneRecord(t *testing.T, log *partition.Log) []byte {
 func TestListBesideCleaner(t *testing.T) {
 	d, dir := &hookDisk{}, testlog.NewDir(t.TempDir(), true)
 	dir.Env.Segments = segment.NewShared(d, time.Now, segment.Limits{})
-	log := dir.Open(t, layout.TopicPartition{Topic: "t"})
+	log := dir.Open(t, naming.TopicPartition{Topic: "t"})
 	content := oneRecord(t, log)
 	cleaned := partition.Replacement{Log: log}
 	if err := errors.Join(cleaned.Begin(0), cleaned.Append(content), cleaned.Finish(nil)); err != nil {
@@ -94,9 +95,9 @@ func TestListBesideCleaner(t *testing.T) {
 
 // TestOpenAfterBrokersCleaner opens a file that a broker has replaced since its log was read.
 func TestOpenAfterBrokersCleaner(t *testing.T) {
-	own := testlog.NewDir(t.TempDir(), true).Open(t, layout.TopicPartition{Topic: "t"})
+	own := testlog.NewDir(t.TempDir(), true).Open(t, naming.TopicPartition{Topic: "t"})
 	content := oneRecord(t, own)
-	log := testlog.NewDir(own.LogDir(), false).Open(t, layout.TopicPartition{Topic: "t"})
+	log := testlog.NewDir(own.LogDir(), false).Open(t, naming.TopicPartition{Topic: "t"})
 	path := own.Path(firstLog)
 	if err := errors.Join(os.WriteFile(path+layout.SuffixSwap, content, 0o600), os.Rename(path+layout.SuffixSwap, path)); err != nil {
 		t.Fatal(err)
@@ -111,7 +112,7 @@ func TestOpenAfterBrokersCleaner(t *testing.T) {
 // TestGrowingFileDeleted continues to read a log file that was growing when it was opened, and was
 // deleted since.
 func TestGrowingFileDeleted(t *testing.T) {
-	log := testlog.NewDir(t.TempDir(), true).Open(t, layout.TopicPartition{Topic: "t"})
+	log := testlog.NewDir(t.TempDir(), true).Open(t, naming.TopicPartition{Topic: "t"})
 	if _, err := produce.New(log).Append(format.ProducerRecord{Value: []byte("a")}); err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/index"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/disk"
@@ -25,7 +26,7 @@ func TestMain(m *testing.M) { fixture.Main(m) }
 // open returns the log of a broker's partition.
 func open(t *testing.T, dir, topic string) *partition.Log {
 	t.Helper()
-	return testlog.NewDir(dir, false).Open(t, layout.TopicPartition{Topic: topic})
+	return testlog.NewDir(dir, false).Open(t, naming.TopicPartition{Topic: topic})
 }
 
 // TestMetadataFiles checks that all files of the metadata log have their content, including
@@ -108,7 +109,7 @@ func TestReplacedFile(t *testing.T) {
 
 // TestReadDeleted checks that a read of a deleted partition fails without any bytes.
 func TestReadDeleted(t *testing.T) {
-	log := testlog.NewDir(t.TempDir(), true).Open(t, layout.TopicPartition{Topic: "t"})
+	log := testlog.NewDir(t.TempDir(), true).Open(t, naming.TopicPartition{Topic: "t"})
 	if _, err := produce.New(log).Append(format.ProducerRecord{Timestamp: -1, Value: []byte("a")}); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +145,7 @@ func TestFilesWhileReplaced(t *testing.T) {
 	d := &syncDisk{}
 	dir := testlog.NewDir(t.TempDir(), true)
 	dir.Env.Segments = segment.NewShared(d, time.Now, segment.Limits{})
-	log := dir.Open(t, layout.TopicPartition{Topic: "t"})
+	log := dir.Open(t, naming.TopicPartition{Topic: "t"})
 	if _, err := produce.New(log).Append(format.ProducerRecord{Timestamp: -1, Value: []byte("a")}); err != nil {
 		t.Fatal(err)
 	}

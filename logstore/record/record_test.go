@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/layout"
@@ -19,14 +20,14 @@ func TestMain(m *testing.M) { fixture.Main(m) }
 func TestDecodedRecords(t *testing.T) {
 	dir := fixture.Unpack(t, "logs")
 	d := testlog.NewDir(dir, false)
-	for topic, least := range map[string]int{layout.MetadataTopic: 100, layout.GroupsTopic: 10, layout.TransactionsTopic: 10} {
+	for topic, least := range map[string]int{layout.MetadataTopic: 100, naming.GroupsTopic: 10, naming.TransactionsTopic: 10} {
 		partitions, err := filepath.Glob(filepath.Join(dir, topic+"-*"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		decoded := 0
 		for i := range partitions {
-			decoded += checkDecoded(t, d.Open(t, layout.TopicPartition{Topic: topic, Partition: int32(i)}))
+			decoded += checkDecoded(t, d.Open(t, naming.TopicPartition{Topic: topic, Partition: int32(i)}))
 		}
 		if decoded < least {
 			t.Errorf("%s has %d decoded records", topic, decoded)

@@ -9,6 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/lru"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/files"
@@ -70,7 +71,7 @@ type Env struct {
 	Shared         *Shared
 	Disk           disk.FS
 	Log            *slog.Logger
-	TopicPartition layout.TopicPartition
+	TopicPartition naming.TopicPartition
 	// Dir is the partition's directory.
 	Dir string
 	// Bucket is nil unless the log is in a bucket.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testlog"
 	"klogfs/logstore/config"
@@ -37,7 +38,7 @@ type testStore struct {
 // newStore returns a store on a disk.
 func newStore(d disk.FS) *testStore {
 	s := &testStore{opts: NewOptions(), now: 1_800_000_000_000}
-	s.opts.Refresh = func(layout.TopicPartition) {}
+	s.opts.Refresh = func(naming.TopicPartition) {}
 	s.env = testlog.NewEnv(d, slog.New(slog.DiscardHandler), func() time.Time { return time.UnixMilli(s.now) })
 	return s
 }
@@ -57,7 +58,7 @@ func (s *testStore) open(t testing.TB, topic string, own bool, settings map[stri
 	dir.Clean.Store(true)
 	dir.ReadCheckpoints(func(string, error) {})
 	v := New(s.opts, func(o partition.Observer) *partition.Log {
-		return partition.New(s.env, layout.TopicPartition{Topic: topic}, dir, o)
+		return partition.New(s.env, naming.TopicPartition{Topic: topic}, dir, o)
 	})
 	c := config.NewTopic(nil, settings, batch.CodecNone)
 	v.Log.Env.Config.Store(&c)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/base/lru"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
@@ -27,7 +28,7 @@ type Options struct {
 	// MeasureAtOnce is how many bytes of a log Announce measures.
 	MeasureAtOnce int64
 	// Refresh finds out whether a broker has deleted a partition.
-	Refresh func(layout.TopicPartition)
+	Refresh func(naming.TopicPartition)
 	// Background runs long tasks in the background, one after the other. A task must end with its context,
 	// which ends when the store is closed.
 	Background func(task func(context.Context))

@@ -12,7 +12,7 @@ import (
 
 	"klogfs/internal/base/recycle"
 	"klogfs/internal/source/admission"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
 
@@ -103,7 +103,7 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 		return err
 	}
 	if w.closing {
-		return logstore.ErrClosed
+		return layout.ErrClosed
 	}
 	w.waiting = append(append(w.grow(w.waiting, size), start...), lines...)
 	w.taken += int64(size)

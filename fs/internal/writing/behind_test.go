@@ -14,8 +14,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/segment"
@@ -65,7 +65,7 @@ func openBehind(t *testing.T, flags uint32) (*lines, *gatedLog) {
 }
 
 func openBehindOn(t *testing.T, to source.Target, log produce.Target, flags uint32) *lines {
-	newWriter := func() source.Writer { return produce.NewLineWriter(log, logstore.FormatValues) }
+	newWriter := func() source.Writer { return produce.NewLineWriter(log, format.Values) }
 	return open(t, newFiles(true), to, newWriter, syscall.O_APPEND|flags).(*lines)
 }
 

@@ -13,7 +13,7 @@ import (
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
 
@@ -123,7 +123,7 @@ func (h *handle) write(ctx context.Context, endsLine bool, take func() (int, err
 		h.appends.Store(true)
 	}
 	continues := h.w.Pending()
-	n, err := 0, logstore.ErrDeleted
+	n, err := 0, layout.ErrDeleted
 	if !h.node.To.Deleted() {
 		n, err = take()
 	}

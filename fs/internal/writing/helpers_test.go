@@ -10,8 +10,8 @@ import (
 
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/produce"
+	"klogfs/logstore/txn"
 )
 
 // fakeMount keeps what is reported, and counts the memory.
@@ -27,7 +27,7 @@ type fakeMount struct {
 func (*fakeMount) Errno(err error) syscall.Errno {
 	for cause, errno := range map[error]syscall.Errno{
 		nil: 0, source.ErrDenied: syscall.EACCES, source.ErrTooFewReplicas: syscall.EAGAIN, context.Canceled: syscall.EINTR,
-		logstore.ErrTooLarge: syscall.EMSGSIZE, logstore.ErrInvalidBatch: syscall.EINVAL, produce.ErrUnconfirmed: syscall.ECANCELED,
+		produce.ErrTooLarge: syscall.EMSGSIZE, txn.ErrInvalidBatch: syscall.EINVAL, produce.ErrUnconfirmed: syscall.ECANCELED,
 	} {
 		if errors.Is(err, cause) {
 			return errno

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/record"
 )
@@ -48,7 +48,7 @@ type keyRecord struct {
 // newest returns the newest record of the key, or nil.
 func (w *keyWriter) newest() (source.Record, keyRecord, error) {
 	p, r, err := w.log.FindKey(w.key)
-	if errors.Is(err, logstore.ErrNoRecord) {
+	if errors.Is(err, layout.ErrNoRecord) {
 		return nil, keyRecord{}, nil
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // hiddenWriter writes to a file of a store like a process in another PID namespace.
@@ -29,7 +30,7 @@ func newHiddenWriter(t *testing.T) hiddenWriter {
 
 // write opens, writes and closes, but sends no Release.
 func (w hiddenWriter) write(text string) Handle {
-	h := open(w.t, w.all, w.to, func() source.Writer { return w.to.NewLineWriter(logstore.FormatValues) }, 0)
+	h := open(w.t, w.all, w.to, func() source.Writer { return w.to.NewLineWriter(format.Values) }, 0)
 	_, errno := h.Write(w.t.Context(), []byte(text), 0)
 	if errno != 0 || h.Flush(w.t.Context()) != 0 {
 		w.t.Errorf("writing %q has failed", text)
@@ -52,7 +53,7 @@ func TestLateLines(t *testing.T) {
 		w.write("c")
 		w.write("d")
 		w.all.FinishLate(false)
-		if got := teststore.Text(t, w.p, logstore.FormatValues); got != "a\nb\nc\nd\n" {
+		if got := teststore.Text(t, w.p, format.Values); got != "a\nb\nc\nd\n" {
 			t.Errorf("the values are %q", got)
 		}
 	})
@@ -64,7 +65,7 @@ func TestEmptyBlobAtUnmount(t *testing.T) {
 		w := newHiddenWriter(t)
 		errno := open(t, w.all, w.to, func() source.Writer { return w.to.NewValueWriter(nil) }, syscall.O_TRUNC).Flush(t.Context())
 		w.all.FinishLate(false)
-		if got := teststore.Text(t, w.p, logstore.FormatValues); errno != 0 || got != "\n" {
+		if got := teststore.Text(t, w.p, format.Values); errno != 0 || got != "\n" {
 			t.Errorf("close returned %v, and the values are %q", errno, got)
 		}
 	})

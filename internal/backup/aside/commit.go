@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -83,7 +84,7 @@ func (d *directory) publish(next manifest, numbers []int) error {
 
 // releaseTails lowers the recovery points to the tails. Between two drafts, a log may lack the markers that its tail had.
 func (d *directory) releaseTails() error {
-	points := map[layout.TopicPartition]int64{}
+	points := map[naming.TopicPartition]int64{}
 	for number, s := range d.Partitions {
 		if len(s.Spans) > 0 {
 			points[d.partition(number)] = s.Whole
@@ -105,9 +106,9 @@ func (d *directory) tidy(numbers []int) error {
 }
 
 func (d *directory) writeCheckpoints(m manifest) error {
-	starts := map[layout.TopicPartition]int64{}
-	ends := map[layout.TopicPartition]int64{}
-	cleaned := map[layout.TopicPartition]int64{}
+	starts := map[naming.TopicPartition]int64{}
+	ends := map[naming.TopicPartition]int64{}
+	cleaned := map[naming.TopicPartition]int64{}
 	for number, s := range m.Partitions {
 		if len(s.Spans) == 0 {
 			continue

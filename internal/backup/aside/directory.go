@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -77,8 +78,8 @@ func (d *directory) use(m manifest) {
 	d.waits = slices.ContainsFunc(m.Partitions, func(s logState) bool { return len(s.Waiting) > 0 })
 }
 
-func (d *directory) partition(number int) layout.TopicPartition {
-	return layout.TopicPartition{Topic: d.Topic, Partition: int32(number)}
+func (d *directory) partition(number int) naming.TopicPartition {
+	return naming.TopicPartition{Topic: d.Topic, Partition: int32(number)}
 }
 
 // logOf returns the log of a partition in some state.

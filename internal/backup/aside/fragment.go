@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -35,7 +36,7 @@ type Fragment struct {
 
 // Write describes the directory that has the copy of a log.
 func (f *Fragment) Write(dir string, log *partition.Log) error {
-	cleaned := map[layout.TopicPartition]int64{}
+	cleaned := map[naming.TopicPartition]int64{}
 	if log.EverCleaned() { // so that gaps don't look like missing segments
 		cleaned[log.TopicPartition()] = log.EndOffset()
 	}
@@ -124,7 +125,7 @@ func (f *Fragment) CheckLogs(logs []*partition.Log) error {
 	if f.Offsets() == 0 {
 		return nil
 	}
-	tp := layout.TopicPartition{Topic: f.Topic, Partition: f.Partition}
+	tp := naming.TopicPartition{Topic: f.Topic, Partition: f.Partition}
 	for _, log := range logs {
 		if log.TopicPartition() == tp && log.LogStartOffset() <= f.Lost.From && log.EndOffset() >= f.Lost.To {
 			return nil

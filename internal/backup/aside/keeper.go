@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -112,7 +113,7 @@ func (k *Keeper) directoryFor(t Topic, deletions []Deletion) (*directory, error)
 
 func (k *Keeper) unusedPath(topic string) string {
 	for at := time.Now(); ; at = at.Add(time.Second) {
-		path := filepath.Join(k.store.Dir(), layout.AsideName(layout.TopicPartition{Topic: topic}, at))
+		path := filepath.Join(k.store.Dir(), layout.AsideName(naming.TopicPartition{Topic: topic}, at))
 		if _, err := k.store.Disk().Stat(path); err != nil {
 			return path
 		}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -130,7 +131,7 @@ func (e *Entry) describeLogs(d disk.FS) error {
 		}
 		// A deleted topic has its groups' offsets beside it.
 		tp, err := layout.ParseTopicPartition(f.Name)
-		if err == nil && (e.Topic == "" || e.Topic == layout.GroupsTopic) {
+		if err == nil && (e.Topic == "" || e.Topic == naming.GroupsTopic) {
 			e.Topic = tp.Topic
 		}
 	}
@@ -146,7 +147,7 @@ func (e *Entry) describeLogs(d disk.FS) error {
 		}
 		return err
 	}
-	if e.Topic == "" || e.Topic == layout.GroupsTopic { // its partitions are missing
+	if e.Topic == "" || e.Topic == naming.GroupsTopic { // its partitions are missing
 		e.Topic = topicInName(filepath.Base(e.Dir))
 	}
 	e.Offsets = checkpointedOffsets(d, e.Dir, e.Topic)
@@ -161,7 +162,7 @@ func topicInName(name string) string {
 
 // checkpointedOffsets returns the number of offsets that a topic has according to the checkpoints, or 0 if they can't be read.
 func checkpointedOffsets(d disk.FS, dir, topic string) (sum int64) {
-	read := func(name string) map[layout.TopicPartition]int64 {
+	read := func(name string) map[naming.TopicPartition]int64 {
 		file, _ := layout.ReadFile(d, filepath.Join(dir, name))
 		offsets, _ := layout.ParseOffsets(file)
 		return offsets

@@ -7,6 +7,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -17,7 +18,7 @@ func (f *topicFollower) setAside(name string, copyOffsets offsetCopier) (dir str
 	last := f.next.byName[name]
 	f.failures.set(deleteTask, f.followLogStarts()) // otherwise a restore would bring back the records that were deleted last
 	f.stopCopying(name, cluster.ErrUnknownTopic)
-	if name == layout.GroupsTopic {
+	if name == naming.GroupsTopic {
 		return f.setGroupsAside()
 	}
 	f.poller.writing.Lock()
@@ -51,7 +52,7 @@ func (f *topicFollower) setAside(name string, copyOffsets offsetCopier) (dir str
 func (m *Mirror) setGroupsAside() (dir string, err error) {
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	return m.store.SetTopicAside(layout.GroupsTopic)
+	return m.store.SetTopicAside(naming.GroupsTopic)
 }
 
 // deletedAtOnce ends a message about records that a mirror would otherwise have set aside.

@@ -9,6 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -34,7 +35,7 @@ type offsetCopier func(topic string, to *logstore.Mirror) error
 // offsetsOf returns the copier for some deleted topics. In a bucket, it reads all their histories now, so the caller must
 // not be within the gate: that download would stop all fetchers. The copier returns its error.
 func (f *topicFollower) offsetsOf(ctx context.Context, topics []string) (_ offsetCopier, release func()) {
-	logs := f.store.Logs(layout.GroupsTopic)
+	logs := f.store.Logs(naming.GroupsTopic)
 	if f.bucket == nil || len(topics) == 0 || len(logs) == 0 {
 		return func(topic string, to *logstore.Mirror) error {
 			return f.readHistories(ctx, []string{topic}, appenderTo(to, len(logs)))
@@ -79,7 +80,7 @@ func (f *topicFollower) readHistories(ctx context.Context, topics []string, sink
 	for _, name := range topics {
 		histories = append(histories, f.historyOf(name))
 	}
-	for number, log := range f.store.Logs(layout.GroupsTopic) {
+	for number, log := range f.store.Logs(naming.GroupsTopic) {
 		if _, err := log.LastStableOffset(); err != nil { // it finds the aborted transactions
 			return err
 		}

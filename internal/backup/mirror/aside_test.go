@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
@@ -29,7 +30,7 @@ func (w *world) copyTopicToDelete(polled bool) {
 	w.commit("old", "a", 1)
 	w.commit("other", "b", 0)
 	w.appendCommit(batch.BuilderOptions{Producer: &batch.Producer{ID: 1}, Transactional: true}, coordinator.OffsetCommit{Group: "g", Topic: "a", Offset: 9})
-	w.end(w.topics[layout.GroupsTopic].logs[coordinator.PartitionFor("g", 2)], 1, batch.ControlAbort)
+	w.end(w.topics[naming.GroupsTopic].logs[coordinator.PartitionFor("g", 2)], 1, batch.ControlAbort)
 	w.must(w.once())
 	w.commit("g", "a", 2)
 	w.deleteOffsets("old", "")

@@ -17,12 +17,14 @@ import (
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/objects"
 	"klogfs/internal/bucket/spool"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 // bucketWorld is a world whose mirror writes to a bucket in memory.
@@ -203,7 +205,7 @@ func (w *bucketWorld) readState(number int64, f func(*state)) {
 	w.must(err)
 	defer d.Close()
 	s := &state{disk: d, number: number}
-	s.Store, err = logstore.Open([]string{d.Dir()}, logstore.Options{Disk: d, ReadOnly: true, ByHand: true, Isolation: logstore.ReadUncommitted})
+	s.Store, err = logstore.Open([]string{d.Dir()}, logstore.Options{Disk: d, ReadOnly: true, ByHand: true, Isolation: txn.ReadUncommitted})
 	w.must(err)
 	defer s.Close()
 	s.status, err = status.Read(d, d.Dir())
@@ -271,7 +273,7 @@ func (w *bucketWorld) checkComplete() {
 	w.readNewest(func(s *state) {
 		for name, t := range w.topics {
 			for number, l := range t.logs {
-				tp := layout.TopicPartition{Topic: name, Partition: int32(number)}
+				tp := naming.TopicPartition{Topic: name, Partition: int32(number)}
 				if w.opts.Topics.Has(name) {
 					w.checkLog(s, tp, l, t.config["cleanup.policy"] == "compact")
 				}
@@ -289,7 +291,7 @@ func (w *bucketWorld) checkComplete() {
 	})
 }
 
-func (w *bucketWorld) checkLog(s *state, tp layout.TopicPartition, l *fakeLog, compacted bool) {
+func (w *bucketWorld) checkLog(s *state, tp naming.TopicPartition, l *fakeLog, compacted bool) {
 	w.t.Helper()
 	p, err := s.Partition(tp)
 	w.must(err)
@@ -318,7 +320,7 @@ func (w *bucketWorld) offsetOf(group, topic string) (offset int64) {
 	w.readNewest(func(s *state) {
 		offsets, err := s.GroupOffsets()
 		w.must(err)
-		offset = offsets[group][layout.TopicPartition{Topic: topic}]
+		offset = offsets[group][naming.TopicPartition{Topic: topic}]
 	})
 	return offset
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/s3test"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -94,7 +95,7 @@ func TestDeletedTopicsInBucket(t *testing.T) {
 				got, err := backup.GroupOffsets()
 				w.must(err)
 				w.must(backup.Close())
-				tp := layout.TopicPartition{Topic: name}
+				tp := naming.TopicPartition{Topic: name}
 				if len(got) != 2 || len(got["g"]) != 1 || got["g"][tp] != int64(len(name)) || got["h"][tp] != 3 {
 					w.t.Errorf("%s has the offsets %v", e.Name, got)
 				}

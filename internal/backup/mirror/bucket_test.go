@@ -13,9 +13,9 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/bucket/objects"
 	"klogfs/internal/bucket/spool"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
-	"klogfs/logstore/layout"
 )
 
 // busyCluster has transactions, compaction and groups. step adds some of each.
@@ -137,7 +137,7 @@ func TestLargerThanSpool(t *testing.T) {
 			t.Errorf("the second run: %+v", got)
 		}
 		w.readNewest(func(s *state) {
-			p, err := s.Partition(layout.TopicPartition{Topic: "table"})
+			p, err := s.Partition(naming.TopicPartition{Topic: "table"})
 			if w.must(err); p.Files().Bytes() > size/int64(partitions)/2 {
 				t.Errorf("table-0 wasn't compacted: it has %d bytes", p.Files().Bytes())
 			}

@@ -12,6 +12,7 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -54,10 +55,10 @@ func (c *identified) FindTopics(ctx context.Context, b cluster.Broker, names []s
 
 func (c *identified) identify(topics map[string]cluster.Topic) {
 	copied := c.store.TopicIDs()
-	if strings.HasPrefix(copied[layout.GroupsTopic], backup.PolledPrefix) { // which says nothing about the cluster's topic
-		delete(copied, layout.GroupsTopic)
+	if strings.HasPrefix(copied[naming.GroupsTopic], backup.PolledPrefix) { // which says nothing about the cluster's topic
+		delete(copied, naming.GroupsTopic)
 	}
-	copied[layout.GroupsTopic] = cmp.Or(copied[layout.GroupsTopic], c.store.GroupsTopicID())
+	copied[naming.GroupsTopic] = cmp.Or(copied[naming.GroupsTopic], c.store.GroupsTopicID())
 	for name, t := range topics {
 		if id := copied[name]; t.Err != nil || t.ID != "" && (t.ID == id || !backup.IsMadeUp(id)) {
 			continue

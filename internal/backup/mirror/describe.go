@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
@@ -119,7 +120,7 @@ func (d *describer) update(ctx context.Context) error {
 	if err == nil && saving == nil {
 		d.settingsRead.Store(&begun)
 	}
-	confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
+	confirmed := append(slices.Sorted(maps.Keys(settings)), naming.GroupsTopic, naming.TransactionsTopic)
 	if err == nil {
 		err = d.applyDue(confirmed)
 	}

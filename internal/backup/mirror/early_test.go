@@ -13,6 +13,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
@@ -86,7 +87,7 @@ func TestWhatIsEarly(t *testing.T) {
 			before: config{"retention.ms": tenMinutesMs}, after: config{"retention.ms": "-1", "retention.bytes": "50"},
 		},
 		"Kafka Streams": {topic: "app-count-repartition", before: config{"retention.ms": "-1"}},
-		"share groups":  {topic: layout.SharesTopic, before: config{"retention.ms": "-1"}},
+		"share groups":  {topic: naming.SharesTopic, before: config{"retention.ms": "-1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateBothWays(t, func(w *world) {
@@ -515,7 +516,7 @@ func TestKillBeforeManifest(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.produce(w.create("a"), "x y")
 		w.must(w.once())
-		begun := filepath.Join(dir, layout.AsideName(layout.TopicPartition{Topic: "a"}, time.Now()))
+		begun := filepath.Join(dir, layout.AsideName(naming.TopicPartition{Topic: "a"}, time.Now()))
 		w.must(w.disk.Mkdir(begun))
 		w.must(layout.ReplaceFile(w.disk, filepath.Join(begun, layout.DeletedRecordsFile+layout.SuffixTemp), []byte("{")))
 		w.must(w.once())

@@ -15,11 +15,13 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 // fakeGroups is what the coordinators of a fakeCluster know.
@@ -37,7 +39,7 @@ type fakeGroups struct {
 }
 
 type fakeGroup struct {
-	commits  map[layout.TopicPartition]cluster.Commit
+	commits  map[naming.TopicPartition]cluster.Commit
 	unlisted bool
 	err      error
 	protocol string
@@ -98,7 +100,7 @@ func (c *fakeCluster) CommitsOfEach(_ context.Context, names []string) map[strin
 			all[name] = cluster.GroupCommits{Err: g.err}
 		default:
 			commits := maps.Clone(g.commits)
-			maps.DeleteFunc(commits, func(tp layout.TopicPartition, _ cluster.Commit) bool {
+			maps.DeleteFunc(commits, func(tp naming.TopicPartition, _ cluster.Commit) bool {
 				return c.topics[tp.Topic] == nil || c.topics[tp.Topic].hidden != nil
 			})
 			all[name] = cluster.GroupCommits{Commits: commits}
@@ -112,8 +114,8 @@ func (c *fakeCluster) CommitsOfEach(_ context.Context, names []string) map[strin
 
 // createGroupsTopic creates __consumer_offsets with two partitions.
 func (w *world) createGroupsTopic() *fakeTopic {
-	w.create(layout.GroupsTopic, "cleanup.policy", "compact", "segment.bytes", "100000")
-	t := w.topics[layout.GroupsTopic]
+	w.create(naming.GroupsTopic, "cleanup.policy", "compact", "segment.bytes", "100000")
+	t := w.topics[naming.GroupsTopic]
 	t.logs = append(t.logs, newFakeLog())
 	return t
 }
@@ -131,15 +133,15 @@ func (w *world) commit(group, topic string, offset int64) {
 		w.groups = map[string]*fakeGroup{}
 	}
 	if w.groups[group] == nil {
-		w.groups[group] = &fakeGroup{commits: map[layout.TopicPartition]cluster.Commit{}}
+		w.groups[group] = &fakeGroup{commits: map[naming.TopicPartition]cluster.Commit{}}
 	}
-	w.groups[group].commits[layout.TopicPartition{Topic: topic}] = cluster.Commit{Offset: offset, LeaderEpoch: -1}
+	w.groups[group].commits[naming.TopicPartition{Topic: topic}] = cluster.Commit{Offset: offset, LeaderEpoch: -1}
 	w.appendCommit(batch.BuilderOptions{}, coordinator.OffsetCommit{Group: group, Topic: topic, Offset: offset, LeaderEpoch: -1})
 }
 
 // appendCommit appends a record to __consumer_offsets, if the cluster has that topic.
 func (w *world) appendCommit(opts batch.BuilderOptions, c coordinator.OffsetCommit) {
-	if t := w.topics[layout.GroupsTopic]; t != nil {
+	if t := w.topics[naming.GroupsTopic]; t != nil {
 		raw := testbatch.New(w.t, opts, func(b *batch.Builder) { b.Append(time.Now().UnixMilli(), c.Key(), c.Value(), nil) })
 		t.logs[coordinator.PartitionFor(c.Group, int32(len(t.logs)))].append(raw, "", "")
 	}
@@ -161,7 +163,7 @@ func (w *world) deleteOffsets(group, topic string) {
 // open calls a function with a log directory, as another process sees it.
 func (w *world) open(dir string, f func(*logstore.Store)) {
 	w.t.Helper()
-	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true, Isolation: logstore.ReadUncommitted})
+	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true, Isolation: txn.ReadUncommitted})
 	w.must(err)
 	defer s.Close()
 	f(s)
@@ -219,7 +221,7 @@ func (w *world) checkHistory(dir, group, want string) {
 // checkPolled checks whether the __consumer_offsets of the mirror is its own.
 func (w *world) checkPolled(want bool) {
 	w.t.Helper()
-	w.read(dir, layout.GroupsTopic+"-1", func(p *logstore.Partition) {
+	w.read(dir, naming.GroupsTopic+"-1", func(p *logstore.Partition) {
 		if id := p.Files().TopicID(); strings.HasPrefix(id, backup.PolledPrefix) != want || layout.FormatUUID(layout.ParseUUID(id)) != id {
 			w.t.Errorf("%s has the ID %s", p.Name(), id)
 		}

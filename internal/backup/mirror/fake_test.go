@@ -11,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
 	"klogfs/logstore/layout"
 )
@@ -228,10 +229,10 @@ func (c *fakeCluster) ReadSettings(ctx context.Context, s *cluster.Settings, fai
 	*s = c.settings
 }
 
-func (c *fakeCluster) LogEnds(_ context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd {
+func (c *fakeCluster) LogEnds(_ context.Context, b cluster.Broker, epochs map[naming.TopicPartition]int32) map[naming.TopicPartition]cluster.LogEnd {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ends := map[layout.TopicPartition]cluster.LogEnd{}
+	ends := map[naming.TopicPartition]cluster.LogEnd{}
 	for tp, epoch := range epochs {
 		switch t := c.topics[tp.Topic]; {
 		case t == nil || int(tp.Partition) >= len(t.logs):

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -250,7 +251,7 @@ func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer, now time.
 // recordMissed records the offsets that replicas are about to skip, all with one write. If that fails, the answers
 // get the error, so that nothing is skipped silently.
 func (f *fetcher) recordMissed(answers []cluster.Answer) {
-	missed := map[layout.TopicPartition]layout.OffsetRange{}
+	missed := map[naming.TopicPartition]layout.OffsetRange{}
 	var skipping []*cluster.Answer
 	for i := range answers {
 		if a, r := &answers[i], f.replicas[answers[i].Partition]; errors.Is(a.Err, cluster.ErrOutOfRange) {

@@ -9,6 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
@@ -23,7 +24,7 @@ const (
 
 // polledID returns the ID of a store's __consumer_offsets if a mirror has written records to it itself, else "".
 func polledID(store *logstore.Mirror) string {
-	if id := store.TopicIDs()[layout.GroupsTopic]; backup.IsPolled(id, store.GroupsTopicID()) {
+	if id := store.TopicIDs()[naming.GroupsTopic]; backup.IsPolled(id, store.GroupsTopicID()) {
 		return id
 	}
 	return ""
@@ -40,7 +41,7 @@ type groupsLog struct {
 
 // open makes the topic ready for appends. A new one gets a number of partitions.
 func (g *groupsLog) open(partitions int) error {
-	const name = layout.GroupsTopic
+	const name = naming.GroupsTopic
 	if g.logs != nil {
 		return nil
 	}
@@ -159,6 +160,6 @@ func (g *groupsLog) deleteTopic(name string) error {
 	return nil
 }
 
-func tombstone(group string, tp layout.TopicPartition) coordinator.OffsetCommit {
+func tombstone(group string, tp naming.TopicPartition) coordinator.OffsetCommit {
 	return coordinator.OffsetCommit{Group: group, Topic: tp.Topic, Partition: tp.Partition, Tombstone: true}
 }

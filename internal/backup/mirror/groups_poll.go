@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 )
@@ -38,7 +39,7 @@ type poll struct {
 
 func newPoll(m *Mirror, denied *permissions) *poll {
 	ids := m.store.TopicIDs()
-	maps.DeleteFunc(ids, func(name, _ string) bool { return !m.opts.Topics.Has(name) || name == layout.GroupsTopic })
+	maps.DeleteFunc(ids, func(name, _ string) bool { return !m.opts.Topics.Has(name) || name == naming.GroupsTopic })
 	return &poll{Mirror: m, ids: ids, denied: denied, listed: map[string]cluster.GroupSummary{}}
 }
 
@@ -136,7 +137,7 @@ func (p *poll) compare(group string, answer cluster.GroupCommits) {
 // know that before other brokers do, so all must agree to a tombstone.
 func (p *poll) confirm(ctx context.Context) {
 	meta, err := p.cluster.Metadata(ctx)
-	if _, listed := meta.Topics[layout.GroupsTopic]; err == nil && listed && !p.poller.current().expectsGroups && p.opts.Topics.Has(layout.GroupsTopic) {
+	if _, listed := meta.Topics[naming.GroupsTopic]; err == nil && listed && !p.poller.current().expectsGroups && p.opts.Topics.Has(naming.GroupsTopic) {
 		p.outdated.send() // the first group has just created it, and it can probably be copied
 		err = errTopicsInDoubt
 	}

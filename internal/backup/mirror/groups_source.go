@@ -11,6 +11,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -47,12 +48,12 @@ func (d denial) isRecent() bool { return time.Now().Before(d.retry) }
 
 // needsGroupsTopic reports whether the user has asked for __consumer_offsets by its name.
 func (m *Mirror) needsGroupsTopic() bool {
-	return slices.Contains(m.opts.Topics.Include, layout.GroupsTopic) && m.opts.Topics.Has(layout.GroupsTopic)
+	return slices.Contains(m.opts.Topics.Include, naming.GroupsTopic) && m.opts.Topics.Has(naming.GroupsTopic)
 }
 
 // chooseGroupsSource finds out whether __consumer_offsets can be copied. If not, it passes the store's topic to the poller.
 func (f *topicFollower) chooseGroupsSource(ctx context.Context, meta cluster.Metadata) {
-	const name = layout.GroupsTopic
+	const name = naming.GroupsTopic
 	t, listed := meta.Topics[name]
 	exists := listed
 	switch s := &f.source; {
@@ -92,8 +93,8 @@ func (f *topicFollower) whyNotListed(ctx context.Context, meta cluster.Metadata)
 		return s.describe.err
 	}
 	failed := map[string]error{}
-	f.confirmDeleted(ctx, meta.Brokers, map[string]string{layout.GroupsTopic: ""}, failed)
-	if err := failed[layout.GroupsTopic]; cluster.LacksACL(err) {
+	f.confirmDeleted(ctx, meta.Brokers, map[string]string{naming.GroupsTopic: ""}, failed)
+	if err := failed[naming.GroupsTopic]; cluster.LacksACL(err) {
 		s.describe, s.read = newDenial(err), denial{}
 		return err
 	}
@@ -104,7 +105,7 @@ func (f *topicFollower) whyNotListed(ctx context.Context, meta cluster.Metadata)
 func (f *topicFollower) whyNotReadable(ctx context.Context, t cluster.Topic, brokers map[int32]cluster.Broker) error {
 	s := &f.source
 	if s.obstacle == nil && f.topics.Load() != nil { // it is being copied
-		for _, r := range f.next.byName[layout.GroupsTopic].replicas {
+		for _, r := range f.next.byName[naming.GroupsTopic].replicas {
 			if err := r.aclError(); err != nil {
 				s.read = newDenial(err)
 				return err
@@ -141,7 +142,7 @@ func (f *topicFollower) tryFetch(ctx context.Context, t cluster.Topic, brokers m
 	defer session.Close()
 	// No log has that offset, so the leader answers at once, and without records.
 	session.Set(cluster.Partition{TopicID: layout.ParseUUID(t.ID)}, cluster.Position{
-		Topic: layout.GroupsTopic, Offset: math.MaxInt64, LastEpoch: -1, LeaderEpoch: t.Leaders[0].Epoch, ByName: isByName(t),
+		Topic: naming.GroupsTopic, Offset: math.MaxInt64, LastEpoch: -1, LeaderEpoch: t.Leaders[0].Epoch, ByName: isByName(t),
 	})
 	answers, err := session.Fetch(ctx, 1)
 	if err == nil && len(answers) > 0 && !errors.Is(answers[0].Err, cluster.ErrOutOfRange) {
@@ -153,7 +154,7 @@ func (f *topicFollower) tryFetch(ctx context.Context, t cluster.Topic, brokers m
 // resumeCopyingGroups takes __consumer_offsets back from the poller if it can be copied. What the poller has written is set
 // aside, because its offsets aren't the leaders'.
 func (f *topicFollower) resumeCopyingGroups() error {
-	if !f.copies(layout.GroupsTopic) {
+	if !f.copies(naming.GroupsTopic) {
 		return nil
 	}
 	if f.poller.current().on {
@@ -165,7 +166,7 @@ func (f *topicFollower) resumeCopyingGroups() error {
 	}
 	dir, err := f.setGroupsAside()
 	if err == nil {
-		f.opts.Log.Info("copying "+layout.GroupsTopic+" from now on, the earlier offsets of groups were set aside", slog.String("directory", location.Show(dir)))
+		f.opts.Log.Info("copying "+naming.GroupsTopic+" from now on, the earlier offsets of groups were set aside", slog.String("directory", location.Show(dir)))
 	}
 	return err
 }

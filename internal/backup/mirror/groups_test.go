@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -20,10 +21,10 @@ import (
 // obstacles keep a mirror from copying __consumer_offsets, or stop doing so.
 var obstacles = map[string]func(w *world, on bool){
 	"hidden": func(w *world, on bool) {
-		w.topics[layout.GroupsTopic].hidden = map[bool]error{true: cluster.ErrDenied}[on]
+		w.topics[naming.GroupsTopic].hidden = map[bool]error{true: cluster.ErrDenied}[on]
 	},
 	"not readable": func(w *world, on bool) {
-		w.topics[layout.GroupsTopic].denyReading(map[bool]error{true: cluster.ErrDenied}[on])
+		w.topics[naming.GroupsTopic].denyReading(map[bool]error{true: cluster.ErrDenied}[on])
 	},
 	"not selected": func(w *world, on bool) { w.opts.Topics.Exclude = map[bool][]string{true: {"_*"}}[on] },
 }
@@ -71,7 +72,7 @@ func TestPolledCommitIsComplete(t *testing.T) {
 	simulatePolling(t, func(w *world) {
 		w.commit("g", "a", 1)
 		w.must(w.once())
-		w.groups["g"].commits[layout.TopicPartition{Topic: "a"}] = cluster.Commit{Offset: 1, LeaderEpoch: 7, Metadata: "note"}
+		w.groups["g"].commits[naming.TopicPartition{Topic: "a"}] = cluster.Commit{Offset: 1, LeaderEpoch: 7, Metadata: "note"}
 		var answered time.Time
 		w.afterAnswer = func() { answered = time.Now() }
 		w.must(w.once())
@@ -91,7 +92,7 @@ func TestNoOffsetsNoTopic(t *testing.T) {
 			w.do(func() {})
 			w.pass(time.Duration(i) * 170 * time.Millisecond)
 		}
-		if id := w.m.store.TopicIDs()[layout.GroupsTopic]; id != "" {
+		if id := w.m.store.TopicIDs()[naming.GroupsTopic]; id != "" {
 			w.t.Errorf("the mirror has made up a topic with ID %s", id)
 		}
 		w.do(func() { w.createGroupsTopic(); w.commit("g", "a", 1) })
@@ -170,7 +171,7 @@ func TestOnceWithoutGroups(t *testing.T) {
 		"unsupported": {func(w *world) { w.listErr = cluster.ErrUnsupported }, "<nil>", "doesn't support"},
 		"none listed": {func(w *world) { w.groups["g"].unlisted = true }, "<nil>", "allow Describe on all groups"},
 		"temporary":   {func(w *world) { w.groups["g"].err = cluster.ErrNoLeader }, "no progress for 1m0s: ask for the offsets of groups", "can't copy"},
-		"by name":     {func(w *world) { w.opts.Topics.Include = []string{"a", layout.GroupsTopic} }, "__consumer_offsets: access denied", "asking the"},
+		"by name":     {func(w *world) { w.opts.Topics.Include = []string{"a", naming.GroupsTopic} }, "__consumer_offsets: access denied", "asking the"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulatePolling(t, func(w *world) {
@@ -221,7 +222,7 @@ func TestOnceHasRecordsOfPolls(t *testing.T) {
 func TestManyGroupsArePolledLessOften(t *testing.T) {
 	fixture.Long(t)
 	simulatePolling(t, func(w *world) {
-		delete(w.topics, layout.GroupsTopic)
+		delete(w.topics, naming.GroupsTopic)
 		for i := range 3000 {
 			w.commit(fmt.Sprint(i), "a", 1)
 		}
@@ -324,7 +325,7 @@ func TestArchiveKeepsPolling(t *testing.T) {
 		w.checkPolled(true)
 		w.checkHistory(dir, "g", "1 2")
 
-		w.opts.Topics.Include = []string{"a", layout.GroupsTopic}
+		w.opts.Topics.Include = []string{"a", naming.GroupsTopic}
 		w.must(w.once())
 		w.checkPolled(false)
 	})

@@ -8,7 +8,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // No state in a bucket may have a group that is ahead of the records. So the commits of groups are held back until their
@@ -26,17 +26,17 @@ type awaited struct {
 
 // committedTo is the partition of a commit. Older brokers leave topicID zero.
 type committedTo struct {
-	layout.TopicPartition
+	naming.TopicPartition
 	topicID [16]byte
 }
 
 // awaitedBy returns what a commit waits for. ok is false if it needs no records.
 func (m *Mirror) awaitedBy(c *coordinator.OffsetCommit, seen time.Time) (_ awaited, ok bool) {
 	// A commit for __consumer_offsets itself might wait for records that come after it.
-	if c.Tombstone || c.Offset <= 0 || c.Topic == layout.GroupsTopic || !m.opts.Topics.Has(c.Topic) {
+	if c.Tombstone || c.Offset <= 0 || c.Topic == naming.GroupsTopic || !m.opts.Topics.Has(c.Topic) {
 		return awaited{}, false
 	}
-	to := committedTo{layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}, c.TopicID}
+	to := committedTo{naming.TopicPartition{Topic: c.Topic, Partition: c.Partition}, c.TopicID}
 	return awaited{committedTo: to, group: c.Group, offset: c.Offset, seen: seen}, true
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // pollMark identifies a poll by pollState.wanted and the time at its start.
@@ -26,7 +26,7 @@ type heldOffset struct {
 
 type groupPartition struct {
 	group string
-	layout.TopicPartition
+	naming.TopicPartition
 }
 
 // holdBack replaces the changes of a poll by those that have their records. seen is when the coordinators had answered.

@@ -9,12 +9,12 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // withEachGroupsSource runs a test with a mirror that copies __consumer_offsets, and with one that polls.
 func withEachGroupsSource(t *testing.T, test func(*bucketWorld)) {
-	for name, exclude := range map[string][]string{"copied": nil, "polled": {layout.GroupsTopic}} {
+	for name, exclude := range map[string][]string{"copied": nil, "polled": {naming.GroupsTopic}} {
 		t.Run(name, func(t *testing.T) {
 			simulateBucket(t, func(w *bucketWorld) {
 				w.createGroupsTopic().logs[1].leader.ID = 2

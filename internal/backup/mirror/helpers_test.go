@@ -20,6 +20,7 @@ import (
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -182,7 +183,7 @@ func (w *world) produce(l *fakeLog, words string) {
 // whatever became of their transactions.
 func (w *world) read(dir, name string, f func(*logstore.Partition)) {
 	w.t.Helper()
-	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true, Isolation: logstore.ReadUncommitted})
+	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: w.disk, ByHand: true, Isolation: txn.ReadUncommitted})
 	w.must(err)
 	defer s.Close()
 	if s.Writable() {

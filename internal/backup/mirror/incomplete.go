@@ -8,8 +8,8 @@ import (
 
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -129,7 +129,7 @@ func emptiedTopics(store *logstore.Mirror, last *status.Status) (topics []string
 		return log.EndOffset() == 0 && last.Partitions[log.Name()].LogEndOffset > 0
 	}
 	for name := range store.TopicIDs() {
-		if slices.ContainsFunc(store.Logs(name), isEmptied) && (name != layout.GroupsTopic || polledID(store) == "") {
+		if slices.ContainsFunc(store.Logs(name), isEmptied) && (name != naming.GroupsTopic || polledID(store) == "") {
 			topics = append(topics, name)
 		}
 	}
@@ -154,7 +154,7 @@ func (m *Mirror) noteWhole() error {
 
 // hasAllOf reports whether each partition of a topic has caught up in this run.
 func (m *Mirror) hasAllOf(name string) bool {
-	if polls := m.poller.current(); name == layout.GroupsTopic && polls.on {
+	if polls := m.poller.current(); name == naming.GroupsTopic && polls.on {
 		return !polls.polled.IsZero()
 	}
 	set := m.topics.Load()

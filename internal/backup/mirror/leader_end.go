@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // errWithheld is the problem of a replica that has all records up to the high watermark, while the leader has more. The high
@@ -90,7 +90,7 @@ func (f *fetcher) readLeaderEnds(ctx context.Context) {
 	if len(replicas) == 0 {
 		return
 	}
-	epochs := make(map[layout.TopicPartition]int32, len(replicas))
+	epochs := make(map[naming.TopicPartition]int32, len(replicas))
 	for r, epoch := range replicas {
 		epochs[r.log.TopicPartition()] = epoch
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // TestOnceWaitsForWithheldRecords: the leader releases a record, or an election drops it.
@@ -36,7 +36,7 @@ func TestOnceWaitsForWithheldRecords(t *testing.T) {
 // TestOnceIgnoresLaterRecords: they are withheld while the topic waits for the commits, and also by its next leader.
 func TestOnceIgnoresLaterRecords(t *testing.T) {
 	simulate(t, func(w *world) {
-		l, commits := w.create("a"), w.create(layout.GroupsTopic)
+		l, commits := w.create("a"), w.create(naming.GroupsTopic)
 		w.produce(l, "a")
 		commits.leader.ID, w.opts.Once = -1, true
 		w.start()
@@ -55,7 +55,7 @@ func TestOnceIgnoresLaterRecords(t *testing.T) {
 // TestWithheldCommits: the other topics are copied all the same.
 func TestWithheldCommits(t *testing.T) {
 	simulate(t, func(w *world) {
-		commits := w.create(layout.GroupsTopic)
+		commits := w.create(naming.GroupsTopic)
 		w.produce(commits, "x")
 		w.produce(w.create("a"), "a")
 		commits.withheld = 1

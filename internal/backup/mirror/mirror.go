@@ -31,9 +31,9 @@ import (
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -46,7 +46,7 @@ type Cluster interface {
 	FindTopics(context.Context, cluster.Broker, []string) (map[string]cluster.Topic, error)
 	TopicConfigs(ctx context.Context, names []string, found func(string, cluster.TopicConfig)) error
 	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
-	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
+	LogEnds(ctx context.Context, b cluster.Broker, epochs map[naming.TopicPartition]int32) map[naming.TopicPartition]cluster.LogEnd
 	NewSession(cluster.Broker) cluster.Session
 	AllVisibleGroups(context.Context) ([]cluster.GroupSummary, error)
 	CheckListsAllGroups(context.Context) error

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -56,10 +57,10 @@ func TestHiddenTopicIsKept(t *testing.T) {
 func TestOtherCluster(t *testing.T) {
 	for want, change := range map[error]func(*world){
 		cluster.ErrOtherCluster: func(w *world) { w.id = "other" },
-		ErrRebuilt:              func(w *world) { w.create(layout.GroupsTopic) },
+		ErrRebuilt:              func(w *world) { w.create(naming.GroupsTopic) },
 	} {
 		simulate(t, func(w *world) {
-			w.create(layout.GroupsTopic)
+			w.create(naming.GroupsTopic)
 			w.opts.Topics.Include = []string{"a"}
 			w.start()
 			w.do(func() { w.produce(w.create("a"), "x") })
@@ -76,18 +77,18 @@ func TestOtherCluster(t *testing.T) {
 func TestGroupsTopicDeleted(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.create("a")
-		w.create(layout.GroupsTopic)
+		w.create(naming.GroupsTopic)
 		w.must(w.once())
-		w.produce(w.create(layout.GroupsTopic), "new")
+		w.produce(w.create(naming.GroupsTopic), "new")
 		w.opts.Topics.Exclude = []string{"_*"}
 		if err := w.once(); !errors.Is(err, ErrRebuilt) {
 			w.t.Errorf("got %v, want %v", err, ErrRebuilt)
 		}
-		for _, exclude := range [][]string{{layout.GroupsTopic}, nil} {
+		for _, exclude := range [][]string{{naming.GroupsTopic}, nil} {
 			w.opts.Topics.Exclude = exclude
 			w.must(w.once())
 		}
-		w.checkRecords(dir, layout.GroupsTopic+"-0", "0:new")
+		w.checkRecords(dir, naming.GroupsTopic+"-0", "0:new")
 	})
 }
 
@@ -162,7 +163,7 @@ func TestOnceFails(t *testing.T) {
 			w.opts.Topics.Exclude = []string{"*"}
 		},
 		"no progress for 20s: __consumer_offsets-0": func(w *world, _ *fakeLog) {
-			w.create(layout.GroupsTopic).leader.ID = -1
+			w.create(naming.GroupsTopic).leader.ID = -1
 			w.opts.Timeout, w.opts.Topics.Exclude = 20*time.Second, []string{"bad"}
 		},
 		"bad-0 from offset 1: broker 1 at broker1 withholds the newest records": func(_ *world, l *fakeLog) { l.withheld = 1 },
@@ -189,7 +190,7 @@ func TestOnceFails(t *testing.T) {
 // TestOnceHasRecordsOfCommits: a single run ends although records keep coming, and has the record of each commit.
 func TestOnceHasRecordsOfCommits(t *testing.T) {
 	simulate(t, func(w *world) {
-		records, commits := w.create("a"), w.create(layout.GroupsTopic)
+		records, commits := w.create("a"), w.create(naming.GroupsTopic)
 		w.opts.Once, commits.leader.ID = true, -1
 		w.start()
 		for i := range 100 {
@@ -203,7 +204,7 @@ func TestOnceHasRecordsOfCommits(t *testing.T) {
 		}
 		w.must(w.wait())
 		var ends []int64
-		for _, name := range []string{layout.GroupsTopic + "-0", "a-0"} {
+		for _, name := range []string{naming.GroupsTopic + "-0", "a-0"} {
 			w.read(dir, name, func(p *logstore.Partition) { ends = append(ends, p.EndOffset()) })
 		}
 		if ends[0] < 50 || ends[0] > ends[1] || ends[1] == 100 {

@@ -4,20 +4,20 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // initialPartitions returns the partitions in the first metadata of a run whose copy has yet to begin: the mirror is new,
 // no run has got as far as them, or they weren't selected. Other empty logs were created since the last complete run.
-func initialPartitions(last *status.Status, meta cluster.Metadata) map[layout.TopicPartition]bool {
-	initial := map[layout.TopicPartition]bool{}
+func initialPartitions(last *status.Status, meta cluster.Metadata) map[naming.TopicPartition]bool {
+	initial := map[naming.TopicPartition]bool{}
 	wasComplete := !last.UpToDateAt(last.Updated).IsZero()
 	for name, t := range meta.Topics {
 		if wasComplete && (last.Selection == nil || last.Follows(name)) {
 			continue
 		}
 		for number := range int32(len(t.Leaders)) {
-			tp := layout.TopicPartition{Topic: name, Partition: number}
+			tp := naming.TopicPartition{Topic: name, Partition: number}
 			p, known := last.Partitions[tp.String()]
 			initial[tp] = !known || p.HighWatermark < 0
 		}

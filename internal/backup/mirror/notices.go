@@ -9,6 +9,7 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -26,7 +27,7 @@ func (o Options) notices() *slog.Logger {
 // logUnselected logs the topics of the store that are no longer copied. Their commits can't wait for records that never come.
 func (f *topicFollower) logUnselected() {
 	const message = "topics of the copy aren't selected, and stay as they are"
-	followed := func(name string) bool { return f.opts.Topics.Has(name) || name == layout.GroupsTopic }
+	followed := func(name string) bool { return f.opts.Topics.Has(name) || name == naming.GroupsTopic }
 	left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), followed)
 	if len(left) == 0 {
 		return

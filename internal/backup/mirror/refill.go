@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"klogfs/internal/backup/status"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/partition"
 )
 
@@ -69,7 +69,7 @@ func (m *Mirror) awaitRefill(r *replica, offset int64) {
 
 // hasCommits reports whether the store's __consumer_offsets has records.
 func (m *Mirror) hasCommits() bool {
-	return slices.ContainsFunc(m.store.Logs(layout.GroupsTopic), func(log *partition.Log) bool { return log.EndOffset() > 0 })
+	return slices.ContainsFunc(m.store.Logs(naming.GroupsTopic), func(log *partition.Log) bool { return log.EndOffset() > 0 })
 }
 
 func (f *refills) all() map[*replica]refill {
@@ -132,7 +132,7 @@ func (m *Mirror) narrowRefills() error {
 	if err != nil {
 		return fmt.Errorf("read the offsets of groups: %w", err)
 	}
-	highest := map[layout.TopicPartition]int64{}
+	highest := map[naming.TopicPartition]int64{}
 	for _, offsets := range groups {
 		for tp, offset := range offsets {
 			highest[tp] = max(highest[tp], offset)

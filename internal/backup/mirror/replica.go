@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -157,7 +158,7 @@ func (r *replica) hasAllAfter(at time.Time) bool {
 	return r.completeAsked.After(at) || r.confirmed && r.next() >= r.end() && r.fetcher.lastAsked().After(at)
 }
 
-func (r *replica) hasCommits() bool { return r.log.TopicPartition().Topic == layout.GroupsTopic }
+func (r *replica) hasCommits() bool { return r.log.TopicPartition().Topic == naming.GroupsTopic }
 
 // isWorthWaitingFor reports whether the replica hasn't caught up, but will probably do so soon.
 func (r *replica) isWorthWaitingFor() bool {

@@ -12,7 +12,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // unreadError is a reason for unsaved settings that lies with the cluster, and not with the disk.
@@ -49,7 +49,7 @@ func (u *unsavedSettings) set(topic string, reason error) {
 
 // hasKnownSettings reports whether a topic is compacted in every cluster, and has no other setting that matters.
 func hasKnownSettings(topic string) bool {
-	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic
+	return topic == naming.GroupsTopic || topic == naming.TransactionsTopic
 }
 
 // unsavedTopics returns the reasons for the topics that are being copied.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -74,7 +75,7 @@ func (c *listedCluster) TakeListing() *cluster.Listing {
 	return listing
 }
 
-func (c *listedCluster) LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd {
+func (c *listedCluster) LogEnds(ctx context.Context, b cluster.Broker, epochs map[naming.TopicPartition]int32) map[naming.TopicPartition]cluster.LogEnd {
 	if c.beforeEnds != nil {
 		c.beforeEnds()
 	}

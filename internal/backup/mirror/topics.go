@@ -15,12 +15,13 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
 // ErrRebuilt is returned if a cluster has its old ID, but not its old data. To follow it would empty the copy just
 // when it is needed.
-var ErrRebuilt = errors.New("the cluster seems to have been rebuilt: it no longer has its " + layout.GroupsTopic)
+var ErrRebuilt = errors.New("the cluster seems to have been rebuilt: it no longer has its " + naming.GroupsTopic)
 
 // errNoTopic is the problem of a pattern in Selection.Include that matches nothing.
 var errNoTopic = errors.New("the cluster has no such topic, or the user has no ACL to describe it")
@@ -66,7 +67,7 @@ type topicFollower struct {
 	// vouched has the logs that no group of the last run's state is ahead of, until they have a replica.
 	vouched map[string]bool
 	// initial has replica.initial for the partitions that have no replica yet. It is nil until the metadata was read.
-	initial map[layout.TopicPartition]bool
+	initial map[naming.TopicPartition]bool
 	// emptied has the result of emptiedTopics, until these topics are recorded as incomplete.
 	emptied []string
 	// existed has the last time at which the metadata of this run had a topic of the store, by its name.
@@ -129,7 +130,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 	f.removeDeleted(ctx, meta)
 	groupsErr := f.resumeCopyingGroups()
 	if groupsErr != nil {
-		delete(meta.Topics, layout.GroupsTopic)
+		delete(meta.Topics, naming.GroupsTopic)
 	}
 	f.listIncomplete(meta)
 	f.addNew(ctx, meta)
@@ -138,7 +139,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 		return ctx.Err()
 	}
 	if err := cmp.Or(groupsErr, f.groupsTopicProblem()); err != nil {
-		f.next.failed[layout.GroupsTopic] = err
+		f.next.failed[naming.GroupsTopic] = err
 	}
 	for _, pattern := range backup.Unmatched(f.opts.Topics.Include, listed) {
 		if f.next.failed[pattern] == nil {
@@ -160,7 +161,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 
 // copies reports whether a topic of the cluster should be copied.
 func (f *topicFollower) copies(name string) bool {
-	return f.opts.Topics.Has(name) && (name != layout.GroupsTopic || f.source.obstacle == nil)
+	return f.opts.Topics.Has(name) && (name != naming.GroupsTopic || f.source.obstacle == nil)
 }
 
 // stopCopying removes the replicas of a topic. They no longer change their logs.
@@ -175,7 +176,7 @@ func (f *topicFollower) stopCopying(name string, reason error) {
 // checkNotRebuilt returns ErrRebuilt if the cluster has lost its __consumer_offsets, unless that is excluded by its
 // name. It returns another error as long as that is in doubt. Without an ACL on that topic it can't tell, and returns nil.
 func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metadata) error {
-	const name = layout.GroupsTopic
+	const name = naming.GroupsTopic
 	id, current := f.store.GroupsTopicID(), meta.Topics[name].ID
 	switch {
 	case id == current:
@@ -202,7 +203,7 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 		}
 	}
 	for name, id := range f.store.TopicIDs() {
-		if f.copies(name) && meta.Topics[name].ID != id && (name != layout.GroupsTopic || polledID(f.store) == "") {
+		if f.copies(name) && meta.Topics[name].ID != id && (name != naming.GroupsTopic || polledID(f.store) == "") {
 			missing[name] = id
 		}
 	}
@@ -381,7 +382,7 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 
 // expectsCommitsSoon reports whether the offsets of groups are missing, but will probably arrive soon.
 func (f *topicFollower) expectsCommitsSoon() bool {
-	replicas := f.next.byName[layout.GroupsTopic].replicas
+	replicas := f.next.byName[naming.GroupsTopic].replicas
 	return f.poller.isWorthWaitingFor() || slices.ContainsFunc(replicas, (*replica).isWorthWaitingFor)
 }
 

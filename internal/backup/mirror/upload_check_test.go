@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -80,7 +81,7 @@ func (w *world) committedOffsets(dir string, opts logstore.Options) (offsets []i
 	s, err := logstore.Open([]string{dir}, opts)
 	w.must(err)
 	defer s.Close()
-	p, err := s.FindPartition(layout.TopicPartition{Topic: "txn"})
+	p, err := s.FindPartition(naming.TopicPartition{Topic: "txn"})
 	w.must(err)
 	for r, err := range p.Records(0) {
 		w.must(err)

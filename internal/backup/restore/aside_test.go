@@ -10,6 +10,7 @@ import (
 
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/backup/status"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -21,7 +22,7 @@ func TestUntilNamesATopicThatWasDeletedLater(t *testing.T) {
 	root, s := newSource(t, "other-0").closed(), newSource(t, "a-0")
 	deleted := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	fixture.WriteFile(t, filepath.Join(s.dir, layout.ClusterFile), []byte("{}"))
-	s.must(os.Rename(s.closed(), filepath.Join(root, layout.AsideName(layout.TopicPartition{Topic: "a"}, deleted))))
+	s.must(os.Rename(s.closed(), filepath.Join(root, layout.AsideName(naming.TopicPartition{Topic: "a"}, deleted))))
 	fixture.WriteFile(t, filepath.Join(root, layout.MirrorFile), []byte(`{"version":1,"clusterId":"PQosm9YERRCKZBcUN54Gyg","keep":"cluster"}`))
 	for until, warns := range map[int64]bool{deleted.UnixMilli() - 1: true, deleted.UnixMilli() + 1000: false} {
 		r := try(t, root, restore.Options{Until: &until})
@@ -40,7 +41,7 @@ func TestDeletedTopic(t *testing.T) {
 		if day < 3 { // the last one is what an unclean election has left
 			fixture.WriteFile(t, filepath.Join(s.dir, layout.ClusterFile), []byte("{}"))
 		}
-		s.must(os.Rename(s.closed(), filepath.Join(root, layout.AsideName(layout.TopicPartition{Topic: "a"}, time.Date(2026, 1, day, 0, 0, 0, 0, time.UTC)))))
+		s.must(os.Rename(s.closed(), filepath.Join(root, layout.AsideName(naming.TopicPartition{Topic: "a"}, time.Date(2026, 1, day, 0, 0, 0, 0, time.UTC)))))
 	}
 	opts := restore.Options{Topics: status.Selection{Include: []string{"a"}}}
 	r := run(t, root, opts)

@@ -16,6 +16,7 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/strict"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"
@@ -51,7 +52,7 @@ func asBucket(t *testing.T, dir string) disk.FS {
 
 // withSegments returns a store in which a partition has these segments, by their base offsets.
 func withSegments(t *testing.T, partition string, segments map[int64][]byte) string {
-	dir := newSource(t, "a-0", layout.GroupsTopic+"-0").closed()
+	dir := newSource(t, "a-0", naming.GroupsTopic+"-0").closed()
 	for base, content := range segments {
 		fixture.WriteFile(t, filepath.Join(dir, partition, layout.SegmentFile(base, layout.SuffixLog)), content)
 	}
@@ -79,7 +80,7 @@ func TestLargeBucketWithDamage(t *testing.T) {
 	}{
 		"missing segment":        {"a-0", hole, nil},
 		"missing before the cut": {"a-0", hole, new(int64(2))},
-		"missing commits":        {layout.GroupsTopic + "-0", hole, nil},
+		"missing commits":        {naming.GroupsTopic + "-0", hole, nil},
 		"overlapping batches":    {"a-0", map[int64][]byte{0: overlap, 3: one(3)}, nil},
 		"invalid record":         {"a-0", map[int64][]byte{0: invalid, 1: one(1)}, nil},
 	} {

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
@@ -36,7 +37,7 @@ func (m *model) abortAll() {
 func (m *model) growTo(dir string, round int) {
 	if round == 1 {
 		m.must(os.CopyFS(dir, os.DirFS(m.dir)))
-		cleaned := map[layout.TopicPartition]int64{{Topic: "p"}: 0} // that explains the gaps
+		cleaned := map[naming.TopicPartition]int64{{Topic: "p"}: 0} // that explains the gaps
 		fixture.WriteFile(m.t, filepath.Join(dir, layout.CleanerFile), layout.AppendOffsets(nil, cleaned))
 	}
 	for number, end := range m.ends {
@@ -145,7 +146,7 @@ func (m *model) move(s *server, holdBack bool) (last outcome) {
 }
 
 func (m *model) checkInAnyOrder(s *server, o outcome, number int) {
-	tp := layout.TopicPartition{Topic: "p", Partition: int32(number)}
+	tp := naming.TopicPartition{Topic: "p", Partition: int32(number)}
 	table, err := os.ReadFile(o.OffsetsFile)
 	m.must(err)
 	offsets := oldOffsets(m.t, table, tp)

@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"
 )
@@ -110,7 +111,7 @@ func TestCatchUpSendsWhatIsNew(t *testing.T) {
 	b.value("a-0", 4, 7, "aborted")
 	b.marker("a-0", 4, 7, batch.ControlAbort)
 	b.add("4", "5")
-	b.must(b.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}))
+	b.must(b.AddPartition(naming.TopicPartition{Topic: "a", Partition: 1}))
 	b.count("a-1", 2)
 	teststore.NewTopic(t, b.Store, "A", nil) // it sorts first
 	b.count("A-0", 1)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
 )
@@ -166,7 +167,7 @@ func (r *restore) partOf(f *check.Finding) *part {
 
 // isRestored reports whether a finding is about a log directory itself, or about a replica that the restore reads.
 func (r *restore) isRestored(f *check.Finding) bool {
-	tp := layout.TopicPartition{Topic: layout.MetadataTopic}
+	tp := naming.TopicPartition{Topic: layout.MetadataTopic}
 	if f.TopicPartition != tp.String() {
 		return f.TopicPartition == "" || r.partOf(f) != nil
 	}

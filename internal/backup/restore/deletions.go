@@ -6,13 +6,14 @@ import (
 
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/restore/replay"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
 // findDeletions sets deletions.
 func (r *round) findDeletions(ctx context.Context) error {
 	early := r.findEarlyOffsets()
-	r.deletions = map[layout.TopicPartition]replay.Deletion{}
+	r.deletions = map[naming.TopicPartition]replay.Deletion{}
 	for _, p := range r.parts {
 		if isInternal(p.Topic) || p.source == nil || p.source.Offline() != nil {
 			continue
@@ -34,11 +35,11 @@ func (r *round) findDeletions(ctx context.Context) error {
 }
 
 // findEarlyOffsets returns the offsets that a mirror has set aside because they were deleted early.
-func (r *round) findEarlyOffsets() map[layout.TopicPartition][]layout.OffsetRange {
+func (r *round) findEarlyOffsets() map[naming.TopicPartition][]layout.OffsetRange {
 	if r.journal.Round == 0 {
 		return nil
 	}
-	early := map[layout.TopicPartition][]layout.OffsetRange{}
+	early := map[naming.TopicPartition][]layout.OffsetRange{}
 	entries, _ := aside.List(r.Medium.Disk(), r.Backup[0]) // without them, the age of the records decides
 	for _, e := range entries {
 		t := r.byOldName[e.Topic]
@@ -46,7 +47,7 @@ func (r *round) findEarlyOffsets() map[layout.TopicPartition][]layout.OffsetRang
 			continue
 		}
 		for number, spans := range e.Spans {
-			tp := layout.TopicPartition{Topic: e.Topic, Partition: int32(number)}
+			tp := naming.TopicPartition{Topic: e.Topic, Partition: int32(number)}
 			for _, s := range spans {
 				early[tp] = append(early[tp], s.OffsetRange)
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"klogfs/internal/backup"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
@@ -44,7 +45,7 @@ func (b *input) describe() (err error) {
 }
 
 func (b *input) noteDamagedContents() {
-	metadata := layout.TopicPartition{Topic: layout.MetadataTopic}.String()
+	metadata := naming.TopicPartition{Topic: layout.MetadataTopic}.String()
 	if err := b.contents.ClusterErr; err != nil {
 		b.damage = append(b.damage, problem{metadata, fmt.Sprintf("%v: topics, ACLs, quotas and users may be missing", err)})
 	}
@@ -106,7 +107,7 @@ func (b *input) describeMirror() {
 	}
 	maps.Copy(b.cluster.Features, d.Features)
 	maps.Copy(b.cluster.GroupConfigs, d.GroupConfigs)
-	if d.GroupConfigs == nil && d.Outdated["groupConfigs"] == "" && b.topics[layout.SharesTopic] != nil {
+	if d.GroupConfigs == nil && d.Outdated["groupConfigs"] == "" && b.topics[naming.SharesTopic] != nil {
 		b.warn("an earlier release of klogfs wrote this mirror, without the configurations of groups: " +
 			"set them with kafka-configs.sh before consumers start, or share groups may skip records for lack of share.auto.offset.reset")
 	}

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"
 )
@@ -55,7 +54,7 @@ func (t *target) checkIdle() error {
 	case err != nil:
 		return err
 	case locked:
-		return fmt.Errorf("%s: %w: stop the broker first", t.Dir, logstore.ErrLocked)
+		return fmt.Errorf("%s: %w: stop the broker first", t.Dir, disk.ErrLocked)
 	case exists(t.staging()):
 		return fmt.Errorf("an earlier restore into %s was killed: run that command again, without --dry-run", t.Dir)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -89,7 +90,7 @@ func (t *target) lockBroker() error {
 	name := filepath.Join(t.Dir, logdir.LockFile)
 	created := !exists(name)
 	lock, err := disk.OS{}.Lock(name)
-	if errors.Is(err, logstore.ErrLocked) {
+	if errors.Is(err, disk.ErrLocked) {
 		return fmt.Errorf("%w: stop the broker first", err)
 	} else if err != nil {
 		return err
@@ -111,7 +112,7 @@ const createFirst = "create the topics first, with the commands of klogfs restor
 // checkCreated returns an error unless the cluster has the topics, without retention. Only one of a broker's log
 // directories has the metadata log that tells.
 func (r *restore) checkCreated(broker *logstore.Store) error {
-	log, err := broker.Partition(layout.TopicPartition{Topic: layout.MetadataTopic})
+	log, err := broker.Partition(naming.TopicPartition{Topic: layout.MetadataTopic})
 	if err != nil {
 		return nil //nolint:nilerr // it is in another log directory
 	}
@@ -224,7 +225,7 @@ func (t *target) replaceLogs() error {
 
 // readOwnFiles reads what a broker keeps: its checkpoints, and the IDs of the cluster's topics.
 func (t *target) readOwnFiles() error {
-	t.oldCheckpoints, t.topicIDFiles = map[string]map[layout.TopicPartition]int64{}, map[string][]byte{}
+	t.oldCheckpoints, t.topicIDFiles = map[string]map[naming.TopicPartition]int64{}, map[string][]byte{}
 	for _, name := range checkpointFiles {
 		file, err := usertext.ReadBytes(filepath.Join(t.Dir, name), usertext.MaxList)
 		if layout.IgnoreMissing(err) != nil {

@@ -16,7 +16,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // quiet is how long the old cluster must have got no record and no commit. Kafka's consumers commit that often by default.
@@ -27,7 +27,7 @@ type taken struct {
 	opts Options
 	// at is a time after the logs were taken, and ends has where they ended then.
 	at    time.Time
-	ends  map[layout.TopicPartition]int64
+	ends  map[naming.TopicPartition]int64
 	inUse bool
 	// lastCommit is the time of the newest commit for the restored topics, in milliseconds since 1970.
 	lastCommit int64
@@ -38,7 +38,7 @@ type taken struct {
 }
 
 func (r *round) describeTaken() taken {
-	t := taken{opts: r.Options, at: time.Now(), ends: map[layout.TopicPartition]int64{}, inUse: r.inUse}
+	t := taken{opts: r.Options, at: time.Now(), ends: map[naming.TopicPartition]int64{}, inUse: r.inUse}
 	t.opts.Warn = func(string) {} // the round has warned
 	for _, p := range r.parts {
 		t.ends[p.origin()] = p.log.End
@@ -160,7 +160,7 @@ func (t *taken) committersIn(ctx context.Context, b *input) ([]string, error) {
 			groups[usertext.ShellWord(c.Group)] = true
 		}
 	}
-	for _, p := range b.partsOf(layout.GroupsTopic) {
+	for _, p := range b.partsOf(naming.GroupsTopic) {
 		pending, err := p.log.RecordsFrom(ctx, t.ends[p.origin()], b.decided, add)
 		if err != nil {
 			return nil, err

@@ -11,13 +11,14 @@ import (
 	"klogfs/internal/backup/restore/checklist"
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
 // commitKey identifies what a commit is for.
 type commitKey struct {
 	group string
-	layout.TopicPartition
+	naming.TopicPartition
 }
 
 // commit is the offset of a group, and the record that it is from.
@@ -101,7 +102,7 @@ func (r *restore) readGroupLog(ctx context.Context, read groupReader, from *part
 func (r *restore) eachGroupLog(ctx context.Context, read groupReader, f func(*part, *groupLog) error) error {
 	r.groups, r.readsOthers = map[commitKey]*commit{}, map[string]bool{}
 	names, late := map[string]bool{}, []string{}
-	for _, p := range r.partsOf(layout.GroupsTopic) {
+	for _, p := range r.partsOf(naming.GroupsTopic) {
 		l, err := r.readGroupLog(ctx, read, p)
 		if err != nil {
 			return err
@@ -161,7 +162,7 @@ func (r *restore) restoreGroups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range r.partsOf(layout.TransactionsTopic) {
+	for _, p := range r.partsOf(naming.TransactionsTopic) {
 		if err := p.create(states[p.Partition]); err != nil {
 			return fmt.Errorf("restore %s: %w", p, err)
 		}

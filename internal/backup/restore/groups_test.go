@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"
 )
@@ -89,7 +90,7 @@ func TestEpochOfCommit(t *testing.T) {
 	s.record("__consumer_offsets-0", 9, noProducer, c.Key(), c.Value())
 	r := run(t, s.closed(), restore.Options{Until: new(int64(5))})
 	commits, err := r.open().Group("g")
-	if epoch := bootstrap[*coordinator.PartitionRecord](r)[1].LeaderEpoch; epoch <= c.LeaderEpoch || err != nil || commits[layout.TopicPartition{Topic: "a"}].Metadata != "note" {
+	if epoch := bootstrap[*coordinator.PartitionRecord](r)[1].LeaderEpoch; epoch <= c.LeaderEpoch || err != nil || commits[naming.TopicPartition{Topic: "a"}].Metadata != "note" {
 		t.Errorf("the epoch is %d, and the group has %v, %v", epoch, commits, err)
 	}
 }

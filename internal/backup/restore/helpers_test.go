@@ -18,6 +18,7 @@ import (
 	"klogfs/logstore/check"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -77,7 +78,7 @@ func (r *result) says(parts ...string) {
 }
 
 func (r *result) open() *logstore.Store {
-	return teststore.Open(r.t, r.dir, logstore.Options{Isolation: logstore.ReadCommitted})
+	return teststore.Open(r.t, r.dir, logstore.Options{Isolation: txn.ReadCommitted})
 }
 
 // values returns the committed values of a partition, separated by spaces.

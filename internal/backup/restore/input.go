@@ -18,6 +18,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/inventory"
@@ -55,7 +56,7 @@ type input struct {
 	// schemasTopic is the name that the topic of the schema registry has in the backup, if it has one.
 	schemasTopic string
 	// recoveryPoints tell where logs ended that are lost.
-	recoveryPoints map[layout.TopicPartition]int64
+	recoveryPoints map[naming.TopicPartition]int64
 	// transactions has the states in a store that isn't in use, and unmarked the outcomes of those that aren't complete.
 	transactions map[string]coordinator.TransactionState
 	unmarked     map[int64]logcopy.Outcome
@@ -91,7 +92,7 @@ const defaultReplicas = 3
 
 // part is a partition to restore.
 type part struct {
-	layout.TopicPartition
+	naming.TopicPartition
 	topic *topic
 	// source is nil if the backup lacks the partition. Then log is empty.
 	source *partition.Log
@@ -246,7 +247,7 @@ func (b *input) close() {
 
 func (b *input) freeze(_ context.Context, p *part) (err error) {
 	switch {
-	case p.Topic == layout.TransactionsTopic:
+	case p.Topic == naming.TransactionsTopic:
 		p.log = logcopy.Empty(0)
 	case p.source == nil || p.source.Offline() != nil && !b.changes(): // verify reports both
 		p.log = logcopy.Empty(b.recoveryPoints[p.origin()])
@@ -263,7 +264,7 @@ func (b *input) freeze(_ context.Context, p *part) (err error) {
 
 // findTopics finds the selected topics and their partitions.
 func (b *input) findTopics(selection status.Selection, names map[string]string) error {
-	logs := map[layout.TopicPartition]*partition.Log{}
+	logs := map[naming.TopicPartition]*partition.Log{}
 	for _, p := range b.store.Partitions() {
 		logs[p.TopicPartition()] = p.Files()
 	}
@@ -303,7 +304,7 @@ func (b *input) findTopics(selection status.Selection, names map[string]string) 
 		}
 		t.id = cmp.Or(t.id, layout.NewUUID())
 		for number := range t.partitions {
-			p := &part{TopicPartition: layout.TopicPartition{Topic: name, Partition: number}, topic: t}
+			p := &part{TopicPartition: naming.TopicPartition{Topic: name, Partition: number}, topic: t}
 			p.source = logs[p.origin()]
 			t.parts = append(t.parts, p)
 		}

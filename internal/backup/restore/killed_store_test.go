@@ -10,6 +10,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"
@@ -36,7 +37,7 @@ func TestKilledCoordinator(t *testing.T) {
 			state := func(partition, id string, producer int64, status int8) {
 				value, err := coordinator.TransactionState{ProducerID: producer, Status: status, Updated: 5}.Value()
 				s.must(err)
-				s.record(layout.TransactionsTopic+partition, 5, noProducer, coordinator.TransactionalIDKey(id), value)
+				s.record(naming.TransactionsTopic+partition, 5, noProducer, coordinator.TransactionalIDKey(id), value)
 			}
 			s.value("a-0", 1, 7, "x")
 			s.value("b-0", 1, 7, "x")
@@ -50,7 +51,7 @@ func TestKilledCoordinator(t *testing.T) {
 			}
 			dir := s.closed()
 			if test.damaged {
-				fixture.EditFile(t, filepath.Join(dir, layout.TransactionsTopic+"-1", layout.SegmentFile(0, layout.SuffixLog)), fixture.Flip(batch.HeaderSize+9))
+				fixture.EditFile(t, filepath.Join(dir, naming.TransactionsTopic+"-1", layout.SegmentFile(0, layout.SuffixLog)), fixture.Flip(batch.HeaderSize+9))
 			}
 			var st syscall.Stat_t
 			if s.must(syscall.Stat(dir, &st)); test.copied {
@@ -65,7 +66,7 @@ func TestKilledCoordinator(t *testing.T) {
 			r := run(t, dir, restore.Options{Until: test.until, SkipDamage: test.damaged, AcceptLoss: test.mayBeTorn})
 			restored := r.open()
 			a, b, c := values(t, restored, "a-0"), values(t, restored, "b-0"), values(t, restored, "c-0")
-			if states := teststore.Partition(t, restored, layout.TransactionsTopic+"-0").EndOffset(); a != test.want || b != a || c != "" || states != test.states {
+			if states := teststore.Partition(t, restored, naming.TransactionsTopic+"-0").EndOffset(); a != test.want || b != a || c != "" || states != test.states {
 				t.Errorf("a has %q, b %q and c %q; %d states\n%s", a, b, c, states, r.messages)
 			}
 		})

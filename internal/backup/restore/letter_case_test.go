@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/backup/status"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -33,7 +34,7 @@ func TestDeletedTopicInOtherCase(t *testing.T) {
 	s := newSource(t, "A-0")
 	s.count("A-0", 2)
 	fixture.WriteFile(t, filepath.Join(s.dir, layout.ClusterFile), []byte("{}"))
-	name := layout.AsideName(layout.TopicPartition{Topic: "A"}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	name := layout.AsideName(naming.TopicPartition{Topic: "A"}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	s.must(os.Rename(s.closed(), filepath.Join(root, name)))
 	r := run(t, root, restore.Options{Medium: backup.Medium{FS: anyCase{}}, Topics: status.Selection{Include: []string{"A"}}})
 	if got := values(t, r.open(), "A-0"); got != "1 2" {

@@ -8,8 +8,8 @@ import (
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/grouplog"
-	"klogfs/logstore/layout"
 )
 
 // A broker takes over the members of a store that has stopped and is restored as it is. The members of other backups belong to a
@@ -17,7 +17,7 @@ import (
 
 // isStore reports whether the backup is a store with groups.
 func (b *input) isStore() bool {
-	return !b.store.IsMirror() && !b.medium.IsBucket() && slices.ContainsFunc(b.partsOf(layout.GroupsTopic), (*part).isMarked)
+	return !b.store.IsMirror() && !b.medium.IsBucket() && slices.ContainsFunc(b.partsOf(naming.GroupsTopic), (*part).isMarked)
 }
 
 // isMarked reports whether klogfs has written the log directory of a partition.

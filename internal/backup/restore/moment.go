@@ -16,6 +16,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txnstate"
@@ -29,7 +30,7 @@ type moment struct {
 	// until is in milliseconds since 1970. If it is nil, the logs are restored up to their ends.
 	until *int64
 	// ends is set if the moment was taken of a running mirror or store. Only markers after these offsets can end a log then.
-	ends map[layout.TopicPartition]int64
+	ends map[naming.TopicPartition]int64
 	// complete is the time up to which a mirror has everything. It is zero if that is unknown.
 	complete time.Time
 	// outage and clusterID are Report.Outage and Report.OldClusterID.
@@ -58,7 +59,7 @@ func (b *input) chooseMoment(ctx context.Context, opts Options) (err error) {
 		return nil
 	}
 	s := b.mirrorStatus()
-	if _, copied := s.Partitions[layout.TransactionsTopic+"-0"]; copied && s.Running && s.Outage == nil {
+	if _, copied := s.Partitions[naming.TransactionsTopic+"-0"]; copied && s.Running && s.Outage == nil {
 		err = b.takeMoment(func() (bool, error) { return b.awaitNewerLogs(ctx, opts) })
 		s = b.mirrorStatus()
 	}
@@ -84,7 +85,7 @@ func (b *input) chooseMoment(ctx context.Context, opts Options) (err error) {
 // newest timestamp is the moment, by the brokers' clocks. Once the coordinators have written the markers of those
 // decisions, a last wait brings them into the mirror. Whatever the clocks say, nothing is cut that the mirror had at the start.
 func (b *input) takeMoment(await func() (complete bool, _ error)) error {
-	ends := map[layout.TopicPartition]int64{}
+	ends := map[naming.TopicPartition]int64{}
 	for _, p := range b.store.Partitions() {
 		ends[p.TopicPartition()] = p.EndOffset()
 	}
@@ -171,7 +172,7 @@ func (b *input) warnOfLag(s *status.Status) {
 // transactionLogs returns the partitions of __transaction_state.
 func (b *input) transactionLogs() (logs []*partition.Log) {
 	for number := int32(0); ; number++ {
-		p, err := b.store.Partition(layout.TopicPartition{Topic: layout.TransactionsTopic, Partition: number})
+		p, err := b.store.Partition(naming.TopicPartition{Topic: naming.TransactionsTopic, Partition: number})
 		if err != nil {
 			return logs
 		}

@@ -11,6 +11,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -87,16 +88,16 @@ func (r *round) restoresTopic(oldName string) bool {
 // whyLogLacksReaders says why the backup can't show members. It returns "" if the backup has __consumer_offsets, or the old cluster
 // is known to lack that topic.
 func (r *round) whyLogLacksReaders() string {
-	stored := r.contents.Topics[layout.GroupsTopic]
+	stored := r.contents.Topics[naming.GroupsTopic]
 	switch {
 	case r.store.IsMirror() && (stored == nil || r.contents.IsPolled(stored) || r.mirror != nil && r.mirror.PollsGroups):
-		return "the mirror doesn't copy " + layout.GroupsTopic + ", and hasn't asked for them: run it with this release of klogfs"
+		return "the mirror doesn't copy " + naming.GroupsTopic + ", and hasn't asked for them: run it with this release of klogfs"
 	case stored == nil && r.contents.Cluster == nil && !slices.ContainsFunc(r.parts, (*part).isMarked):
 		return "the backup has no groups"
-	case stored != nil && r.topics[layout.GroupsTopic] == nil:
-		return "--exclude leaves out " + layout.GroupsTopic
-	case slices.ContainsFunc(r.partsOf(layout.GroupsTopic), r.looksDamaged):
-		return "the backup lacks a part of " + layout.GroupsTopic
+	case stored != nil && r.topics[naming.GroupsTopic] == nil:
+		return "--exclude leaves out " + naming.GroupsTopic
+	case slices.ContainsFunc(r.partsOf(naming.GroupsTopic), r.looksDamaged):
+		return "the backup lacks a part of " + naming.GroupsTopic
 	}
 	return ""
 }

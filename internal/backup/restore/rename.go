@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -42,8 +43,8 @@ func (b *input) rename(names map[string]string) error {
 }
 
 // origin returns the name that the partition has in the backup.
-func (p *part) origin() layout.TopicPartition {
-	return layout.TopicPartition{Topic: p.topic.oldName, Partition: p.Partition}
+func (p *part) origin() naming.TopicPartition {
+	return naming.TopicPartition{Topic: p.topic.oldName, Partition: p.Partition}
 }
 
 // partFrom is like part, for the name that the topic has in the backup.

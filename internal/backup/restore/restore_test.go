@@ -23,6 +23,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 // TestDisksOfBroker restores what a real broker has left after a clean stop, and after it was killed.
@@ -33,7 +34,7 @@ func TestDisksOfBroker(t *testing.T) {
 				dir := fixture.Unpack(t, name)
 				before := fixture.States(t, dir)
 				r := run(t, dir, restore.Options{SkipDamage: skip})
-				backup, restored := teststore.Open(t, dir, logstore.Options{Isolation: logstore.ReadCommitted}), r.open()
+				backup, restored := teststore.Open(t, dir, logstore.Options{Isolation: txn.ReadCommitted}), r.open()
 				for _, p := range backup.Partitions() {
 					if !strings.HasPrefix(p.Name(), "__") && teststore.Text(t, p, format.JSONL) != teststore.Text(t, teststore.Partition(t, restored, p.Name()), format.JSONL) {
 						t.Errorf("%s has other records", p.Name())

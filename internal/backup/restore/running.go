@@ -11,7 +11,7 @@ import (
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/backup/status"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // RunningOptions are the options of IntoCluster besides Options.
@@ -51,7 +51,7 @@ type round struct {
 	// groupNotes has what is known of each partition of __consumer_offsets.
 	groupNotes map[int32]*groupNote
 	// deletions has what the old cluster has deleted of each partition, by its new name.
-	deletions map[layout.TopicPartition]replay.Deletion
+	deletions map[naming.TopicPartition]replay.Deletion
 	// pendingCommits counts the offsets for restored partitions in open transactions.
 	pendingCommits int
 }

@@ -18,6 +18,7 @@ import (
 	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/serve"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
@@ -25,7 +26,6 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/config"
-	"klogfs/logstore/layout"
 )
 
 // server is a running cluster: klogfs serve, with a real client. Tests with Kafka's brokers are in internal/test/interop.
@@ -69,7 +69,7 @@ func (s *server) must(err error) {
 // once a client asks for a group, as even a dry run does.
 func (s *server) topics() (names []string) {
 	for _, topic := range s.store.Topics() {
-		if topic.Name != layout.GroupsTopic {
+		if topic.Name != naming.GroupsTopic {
 			names = append(names, topic.Name)
 		}
 	}

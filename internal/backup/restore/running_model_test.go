@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
@@ -45,9 +46,9 @@ const modelGroups = 40
 func newModel(t *testing.T, seed uint64, batches int) *model {
 	m := &model{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, dir: testbatch.Broker(t, nil)}
 	var commits []byte
-	starts := map[layout.TopicPartition]int64{}
+	starts := map[naming.TopicPartition]int64{}
 	for number := range int32(3) {
-		tp := layout.TopicPartition{Topic: "p", Partition: number}
+		tp := naming.TopicPartition{Topic: "p", Partition: number}
 		m.writeLog(tp, batches>>(2*number))
 		starts[tp] = m.Int64N(m.ends[number]/10 + 1)
 		m.logs[number] = slices.DeleteFunc(m.logs[number], func(r *modelRecord) bool { return r.offset < starts[tp] })
@@ -71,7 +72,7 @@ func (m *model) write(partition string, base int64, log []byte) {
 }
 
 // writeLog writes a partition. Each offset has ten times its number as its timestamp, except with LogAppendTime.
-func (m *model) writeLog(tp layout.TopicPartition, batches int) {
+func (m *model) writeLog(tp naming.TopicPartition, batches int) {
 	var log []byte
 	var records []*modelRecord
 	var base, next int64
@@ -150,7 +151,7 @@ func (m *model) check(s *server, o outcome, topic string, since, until int64) {
 				want, offsets = append(want, r.text), append(offsets, r.offset)
 			}
 		}
-		tp := layout.TopicPartition{Topic: topic, Partition: int32(number)}
+		tp := naming.TopicPartition{Topic: topic, Partition: int32(number)}
 		if got := s.records(tp.String()); !slices.Equal(got, want) {
 			m.t.Fatalf("%s has %d records, want %d, or they differ", tp, len(got), len(want))
 		}
@@ -168,7 +169,7 @@ func (m *model) check(s *server, o outcome, topic string, since, until int64) {
 }
 
 // oldOffsets returns the old offset for each new one, according to the table.
-func oldOffsets(t *testing.T, table []byte, tp layout.TopicPartition) (offsets []int64) {
+func oldOffsets(t *testing.T, table []byte, tp naming.TopicPartition) (offsets []int64) {
 	for line := range strings.Lines(string(table)) {
 		if numbers, ok := strings.CutPrefix(line, fmt.Sprintf("p,%s,%d,", tp.Topic, tp.Partition)); ok {
 			var old, current, count int64

@@ -11,8 +11,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore/layout"
 )
 
 // hosted is a cluster with rules for the settings of topics. Those of real brokers are in internal/test/interop.
@@ -201,7 +201,7 @@ func TestIntoClusterValidatesLittle(t *testing.T) {
 	for _, name := range []string{"a", "b", "c"} {
 		teststore.NewTopic(t, source.Store, name, map[string]string{"segment.ms": "7000"})
 		for n := range int32(partitions - 1) {
-			source.must(source.AddPartition(layout.TopicPartition{Topic: name, Partition: n + 1}))
+			source.must(source.AddPartition(naming.TopicPartition{Topic: name, Partition: n + 1}))
 		}
 	}
 	s := newServer(t)
@@ -365,7 +365,7 @@ func TestIntoClusterThatWantsPartitions(t *testing.T) {
 	s := newServer(t)
 	s.refuses(counted(t, 3, nil).closed(), via(picky{s}), "create topic a: not allowed")
 	source := counted(t, 3, nil)
-	source.must(source.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}))
+	source.must(source.AddPartition(naming.TopicPartition{Topic: "a", Partition: 1}))
 	s.restore(source.closed(), via(picky{s})).says("using the cluster's default replication factor for a")
 	s.has("a-0", "1 2 3")
 }

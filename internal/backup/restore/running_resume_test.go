@@ -12,9 +12,9 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore/layout"
 )
 
 func TestIntoClusterAfterChanges(t *testing.T) {
@@ -124,7 +124,7 @@ func TestIntoClusterKeepsGroupsOfOtherTopics(t *testing.T) {
 	s.must(s.DeleteTopic(t.Context(), s.Seeds()[0], "b", [16]byte{}))
 	s.restore(backup, attempt{})
 	commits, err := s.Commits(t.Context(), "g")
-	if s.must(err); s.offset("g") != 3 || commits["g"][layout.TopicPartition{Topic: "b"}].Offset != 1 {
+	if s.must(err); s.offset("g") != 3 || commits["g"][naming.TopicPartition{Topic: "b"}].Offset != 1 {
 		t.Errorf("got %v", commits)
 	}
 	if _, err := os.Stat(first.RunningReport.GroupsFile); first.RunningReport.GroupsFile == "" || err == nil {

@@ -18,6 +18,7 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore/config"
@@ -51,7 +52,7 @@ func (s *server) offset(group string) int64 {
 	s.t.Helper()
 	commits, err := s.Commits(s.t.Context(), group)
 	s.must(err)
-	if c, ok := commits[group][layout.TopicPartition{Topic: "a"}]; ok {
+	if c, ok := commits[group][naming.TopicPartition{Topic: "a"}]; ok {
 		return c.Offset
 	}
 	return -1
@@ -128,7 +129,7 @@ func TestIntoClusterRefusedSettings(t *testing.T) {
 func TestIntoClusterIntoEmptyTopic(t *testing.T) {
 	t.Parallel()
 	s, backup := newServer(t), counted(t, 3, map[string]string{"segment.ms": "7000", "delete.retention.ms": "5", "compression.type": "lz4"})
-	backup.must(backup.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}))
+	backup.must(backup.AddPartition(naming.TopicPartition{Topic: "a", Partition: 1}))
 	backup.count("a-1", 2)
 	teststore.NewTopic(t, s.store, "a", map[string]string{"segment.ms": "9000", "compression.type": "gzip", "message.timestamp.type": "LogAppendTime"})
 	s.restore(backup.closed(), attempt{}).hasItems("settings", "compression.type=gzip", "LogAppendTime", "segment.ms=9000")

@@ -10,9 +10,9 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/backup/restore/schemas"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema/registry"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
@@ -29,7 +29,7 @@ func (b *input) findSchemasTopic() {
 
 // fitSchemasTopic makes the topic with the schemas one on which a registry starts. Confluent's demands one partition and
 // exactly this policy.
-func (b *input) fitSchemasTopic(logs map[layout.TopicPartition]*partition.Log) {
+func (b *input) fitSchemasTopic(logs map[naming.TopicPartition]*partition.Log) {
 	t := b.byOldName[b.schemasTopic]
 	if t == nil {
 		return
@@ -53,9 +53,9 @@ func (b *input) fitSchemasTopic(logs map[layout.TopicPartition]*partition.Log) {
 }
 
 // usesOnlyFirst reports whether all other partitions of a topic are known to be empty.
-func usesOnlyFirst(t *topic, logs map[layout.TopicPartition]*partition.Log) bool {
+func usesOnlyFirst(t *topic, logs map[naming.TopicPartition]*partition.Log) bool {
 	for number := int32(1); number < t.partitions; number++ {
-		log := logs[layout.TopicPartition{Topic: t.oldName, Partition: number}]
+		log := logs[naming.TopicPartition{Topic: t.oldName, Partition: number}]
 		if log == nil || log.Offline() != nil || !log.Empty() {
 			return false
 		}

@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // shareLog has the states of a share group in a partition since the last snapshot.
@@ -24,7 +24,7 @@ func (r *restore) restoreShares(ctx context.Context) error {
 	for name, t := range r.topics {
 		names[t.id] = name
 	}
-	for _, p := range r.partsOf(layout.SharesTopic) {
+	for _, p := range r.partsOf(naming.SharesTopic) {
 		logs, err := r.readShares(ctx, p, names)
 		var records []logcopy.Record
 		if err == nil {
@@ -70,7 +70,7 @@ func (r *restore) readShares(ctx context.Context, from *part, names map[string]s
 		}
 	})
 	if err == nil && invalid >= 0 {
-		err = fmt.Errorf("can't decode the record at offset %d: restore without share groups with --exclude %s", invalid, layout.SharesTopic)
+		err = fmt.Errorf("can't decode the record at offset %d: restore without share groups with --exclude %s", invalid, naming.SharesTopic)
 	}
 	return logs, err
 }

@@ -16,6 +16,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -34,7 +35,7 @@ var (
 type target struct {
 	Node
 	// oldCheckpoints and topicIDFiles are the files of an existing broker, by their names.
-	oldCheckpoints map[string]map[layout.TopicPartition]int64
+	oldCheckpoints map[string]map[naming.TopicPartition]int64
 	topicIDFiles   map[string][]byte
 	directoryID    string
 	parts          []*part
@@ -205,10 +206,10 @@ func checkRoom(targets []*target) error {
 }
 
 // checkpoints returns the content of the checkpoint files by their names. old has the entries of other partitions.
-func (t *target) checkpoints(old map[string]map[layout.TopicPartition]int64) map[string][]byte {
+func (t *target) checkpoints(old map[string]map[naming.TopicPartition]int64) map[string][]byte {
 	files := map[string][]byte{}
 	for _, name := range checkpointFiles {
-		offsets := map[layout.TopicPartition]int64{}
+		offsets := map[naming.TopicPartition]int64{}
 		maps.Copy(offsets, old[name])
 		for _, p := range t.parts {
 			switch {

@@ -11,7 +11,7 @@ import (
 
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // A transaction is torn if the target has it committed in some partitions only.
@@ -172,7 +172,7 @@ func (r *restore) tryUntil(ctx context.Context, until *int64) (isWhole bool, bef
 // mayCutCommit reports whether some markers of a commit may be before the cut, although it aborts that transaction elsewhere.
 // nextCommit is the timestamp of the first commit marker after the cut that belongs to an aborted transaction.
 func (b *input) mayCutCommit(nextCommit int64) (bool, error) {
-	states := b.contents.Topics[layout.TransactionsTopic]
+	states := b.contents.Topics[naming.TransactionsTopic]
 	if states == nil || len(states.Missing()) > 0 { // nothing tells when the coordinator has decided
 		return nextCommit <= *b.until+forMarkers.Milliseconds(), nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/txnstate"
 )
@@ -61,7 +62,7 @@ func (b *input) readTransactions() {
 // From other backups, each transactional.id gets a new producer ID. Its producer may have gone on after the backup's end.
 // And if a store was adopted, its logs have markers of coordinator epochs that would fence the new coordinator.
 func (r *restore) transactionRecords(now int64) (map[int32][]logcopy.Record, error) {
-	t, records := r.topics[layout.TransactionsTopic], map[int32][]logcopy.Record{}
+	t, records := r.topics[naming.TransactionsTopic], map[int32][]logcopy.Record{}
 	if t == nil || t.adopted || r.until != nil {
 		return records, nil
 	}

@@ -18,9 +18,9 @@ import (
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // transaction is one in a history.
@@ -251,7 +251,7 @@ func TestChangesDuringRestore(t *testing.T) {
 		_, err := s.CompactTopics(t.Context(), teststore.AllTopics)
 		s.must(err)
 		teststore.Roll(t, s.part("a-0"))
-		_, err = s.part("a-0").DeleteRecords(logstore.HighWatermark)
+		_, err = s.part("a-0").DeleteRecords(partition.HighWatermark)
 		s.must(err)
 		if _, err := os.Stat(filepath.Join(s.dir, "a-0", layout.SegmentFile(0, layout.SuffixLog))); err == nil {
 			t.Fatal("the first segment is still there")

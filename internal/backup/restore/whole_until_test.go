@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/backup/restore"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -180,7 +181,7 @@ func TestTornByDamagedStates(t *testing.T) {
 	s.marker("a-0", 30_000, 7, batch.ControlCommit)
 	s.marker("a-1", 30_020, 7, batch.ControlCommit)
 	s.state(30_030, 7, completeCommit)
-	states := filepath.Join(s.closed(), layout.TransactionsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog))
+	states := filepath.Join(s.closed(), naming.TransactionsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog))
 	fixture.EditFile(t, states, fixture.Flip(batch.HeaderSize+9))
 	opts := restore.Options{Until: new(int64(30_010)), SkipDamage: true}
 	opts.Until = refusesTorn(t, s.dir, opts, "because of damage in __transaction_state-0")

@@ -4,7 +4,7 @@ import (
 	"path"
 	"slices"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Selection chooses topics by patterns of path.Match. The zero value has all topics.
@@ -28,12 +28,12 @@ func matches(topic string, patterns []string) bool {
 // Follows reports whether the last run has kept a topic of the copy up to date, or has tried to. Other topics stay as an
 // earlier run has left them, and UpToDate says nothing about them.
 func (s *Status) Follows(topic string) bool {
-	if topic == layout.GroupsTopic {
+	if topic == naming.GroupsTopic {
 		return true // it is either copied or polled
 	}
 	if s.Selection != nil {
 		return s.Selection.Has(topic)
 	}
-	_, ok := s.Partitions[layout.TopicPartition{Topic: topic}.String()]
+	_, ok := s.Partitions[naming.TopicPartition{Topic: topic}.String()]
 	return ok
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -122,7 +123,7 @@ func TestFollows(t *testing.T) {
 	old := Status{Partitions: map[string]Partition{"a-0": {}}}
 	selected := Status{Summary: Summary{Selection: &Selection{Include: []string{"a*"}, Exclude: []string{"ab"}}}}
 	for _, s := range []Status{old, selected} {
-		if !s.Follows("a") || s.Follows("ab") || s.Follows("b") || !s.Follows(layout.GroupsTopic) {
+		if !s.Follows("a") || s.Follows("ab") || s.Follows("b") || !s.Follows(naming.GroupsTopic) {
 			t.Errorf("%+v follows other topics", s)
 		}
 	}

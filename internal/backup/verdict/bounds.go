@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -49,7 +50,7 @@ func (r *remote) askLeaders(ctx context.Context, meta *cluster.Metadata, pairs [
 func (r *remote) askBroker(ctx context.Context, b cluster.Broker, pairs []*pair, leaders []cluster.Replica) {
 	starts, startsErr := r.Ends(ctx, b, leaders, cluster.Earliest)
 	ends, endsErr := r.Ends(ctx, b, leaders, cluster.Latest)
-	shorter := map[layout.TopicPartition]int32{}
+	shorter := map[naming.TopicPartition]int32{}
 	for i, p := range pairs {
 		start, startErr := cluster.EndOf(p.TopicPartition, starts, startsErr)
 		end, endErr := cluster.EndOf(p.TopicPartition, ends, endsErr)

@@ -15,7 +15,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // fetchMemory limits the bytes of all fetches that are in flight or being compared.
@@ -86,12 +86,12 @@ func (c *comparison) compareTopics(meta *cluster.Metadata) {
 		own := c.backup.topics[name]
 		switch {
 		case !c.backup.selects(name):
-		case name == layout.GroupsTopic && (own == nil || c.backup.pollsGroups()): // the groups themselves are compared
+		case name == naming.GroupsTopic && (own == nil || c.backup.pollsGroups()): // the groups themselves are compared
 		case !c.backup.follows(name):
 			c.leaveOut(name)
 		case theirs.Err != nil:
 			c.notCompared("topic "+name, theirs.Err)
-		case own == nil && name == layout.TransactionsTopic: // the first transaction has created it, so it is new records
+		case own == nil && name == naming.TransactionsTopic: // the first transaction has created it, so it is new records
 			c.note("the backup has no %s yet", name)
 		case own == nil:
 			c.differs("topic "+name, "topic", "the backup lacks it%s", c.adviseOfNewTopic())
@@ -132,7 +132,7 @@ func (c *comparison) comparePartitionNumbers(name string) {
 	var lacking []string
 	for number := range partitions {
 		if own.Logs[number] == nil {
-			lacking = append(lacking, layout.TopicPartition{Topic: name, Partition: number}.String())
+			lacking = append(lacking, naming.TopicPartition{Topic: name, Partition: number}.String())
 		}
 	}
 	if lacking != nil && c.backup.Kind != backup.KindSetAside { // the topic may have grown since
@@ -147,7 +147,7 @@ func (c *comparison) comparePartitionNumbers(name string) {
 func (c *comparison) explainUnlisted(ctx context.Context, meta *cluster.Metadata) {
 	names := slices.DeleteFunc(c.backup.topicNames(), func(name string) bool {
 		_, listed := meta.Topics[name]
-		return listed || !c.backup.follows(name) || name == layout.GroupsTopic
+		return listed || !c.backup.follows(name) || name == naming.GroupsTopic
 	})
 	if len(names) == 0 {
 		return

@@ -11,8 +11,8 @@ import (
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/inventory"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -44,12 +44,12 @@ func (b *examined) findMissingLogs(v *Verdict) {
 	needed := map[string]*inventory.Topic{}
 	maps.Copy(needed, b.topics)
 	if b.groupsTopic != nil {
-		needed[layout.GroupsTopic] = b.groupsTopic
+		needed[naming.GroupsTopic] = b.groupsTopic
 	}
 	var missing []string
 	for name, t := range needed {
 		for _, number := range t.Missing() {
-			missing = append(missing, layout.TopicPartition{Topic: name, Partition: number}.String())
+			missing = append(missing, naming.TopicPartition{Topic: name, Partition: number}.String())
 		}
 	}
 	switch {

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/inventory"
@@ -26,7 +27,7 @@ type examined struct {
 	groupsTopic *inventory.Topic
 	// logs includes those that describe other topics, even if they aren't selected.
 	logs   []*partition.Log
-	groups map[string]map[layout.TopicPartition]int64
+	groups map[string]map[naming.TopicPartition]int64
 	// whyAgeless is the reason if the age is unknown.
 	whyAgeless string
 	findings
@@ -91,10 +92,10 @@ func (b *examined) read(borrow func() []*partition.Log) (err error) {
 		b.incomplete(layout.MarkerFile, "file", "the file is missing: it has the topics and their settings")
 	}
 	if err := b.contents.ClusterErr; err != nil {
-		b.incomplete(layout.TopicPartition{Topic: layout.MetadataTopic}.String(), "metadata", "%v: topics and their settings may be missing", err)
+		b.incomplete(naming.TopicPartition{Topic: layout.MetadataTopic}.String(), "metadata", "%v: topics and their settings may be missing", err)
 	}
 	b.topics = maps.Clone(b.contents.Topics)
-	b.groupsTopic = b.topics[layout.GroupsTopic]
+	b.groupsTopic = b.topics[naming.GroupsTopic]
 	b.dropUnselected()
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
@@ -122,7 +123,7 @@ func (m testMirror) open(t *testing.T, dir string) *logstore.Mirror {
 		}))
 	}
 	if m.groups != nil {
-		addTopic(t, store, layout.GroupsTopic, commits)
+		addTopic(t, store, naming.GroupsTopic, commits)
 	}
 	if m.change != nil {
 		m.change(&s)
@@ -220,21 +221,21 @@ func (c *fakeCluster) ReadSettings(_ context.Context, s *cluster.Settings, faile
 	}
 }
 
-func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []cluster.Replica, at int64) (map[layout.TopicPartition]cluster.End, error) {
+func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []cluster.Replica, at int64) (map[naming.TopicPartition]cluster.End, error) {
 	end, err := c.begin("Ends")
 	defer end()
-	ends := map[layout.TopicPartition]cluster.End{}
+	ends := map[naming.TopicPartition]cluster.End{}
 	for _, r := range replicas {
 		offset := c.topics[r.Topic].start
 		if at == cluster.Latest {
 			offset = c.topics[r.Topic].end()
 		}
-		ends[layout.TopicPartition{Topic: r.Topic}] = cluster.End{Offset: offset, Err: err}
+		ends[naming.TopicPartition{Topic: r.Topic}] = cluster.End{Offset: offset, Err: err}
 	}
 	return ends, nil
 }
 
-func (c *fakeCluster) LogEnds(context.Context, cluster.Broker, map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd {
+func (c *fakeCluster) LogEnds(context.Context, cluster.Broker, map[naming.TopicPartition]int32) map[naming.TopicPartition]cluster.LogEnd {
 	return nil
 }
 
@@ -272,9 +273,9 @@ func (c *fakeCluster) CommitsOfEach(_ context.Context, groups []string) map[stri
 	defer end()
 	answers := map[string]cluster.GroupCommits{}
 	for _, name := range groups {
-		commits := map[layout.TopicPartition]cluster.Commit{}
+		commits := map[naming.TopicPartition]cluster.Commit{}
 		if offset, ok := c.groups[name]; ok {
-			commits[layout.TopicPartition{Topic: "t"}] = cluster.Commit{Offset: offset}
+			commits[naming.TopicPartition{Topic: "t"}] = cluster.Commit{Offset: offset}
 		}
 		answers[name] = cluster.GroupCommits{Commits: commits, Err: err}
 	}

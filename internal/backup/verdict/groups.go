@@ -10,7 +10,7 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // compareGroups compares the offsets that groups have committed for the common topics. It also asks for the backup's groups,
@@ -101,13 +101,13 @@ func (c *comparison) compareGroup(f *findings, name string, theirs cluster.Group
 }
 
 // committedPartitions returns the partitions of the common topics for which a group has an offset, in order.
-func (c *comparison) committedPartitions(group cluster.GroupCommits) (partitions []layout.TopicPartition) {
+func (c *comparison) committedPartitions(group cluster.GroupCommits) (partitions []naming.TopicPartition) {
 	for tp, commit := range group.Commits {
-		if _, common := c.common[tp.Topic]; common && commit.Offset >= 0 && tp.Topic != layout.GroupsTopic {
+		if _, common := c.common[tp.Topic]; common && commit.Offset >= 0 && tp.Topic != naming.GroupsTopic {
 			partitions = append(partitions, tp)
 		}
 	}
-	slices.SortFunc(partitions, func(a, b layout.TopicPartition) int {
+	slices.SortFunc(partitions, func(a, b naming.TopicPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return partitions

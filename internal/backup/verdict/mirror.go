@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -105,7 +106,7 @@ func outageProblem(s *status.Summary) Problem {
 
 // groupsAheadOf returns the groups with an offset beyond the end of a log of some topics, whose names must be sorted.
 func (b *examined) groupsAheadOf(topics []string) (groups []string) {
-	ends := map[layout.TopicPartition]int64{}
+	ends := map[naming.TopicPartition]int64{}
 	for _, log := range b.logs {
 		if _, ok := slices.BinarySearch(topics, log.TopicPartition().Topic); ok {
 			ends[log.TopicPartition()] = log.EndOffset()

@@ -7,6 +7,7 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -20,7 +21,7 @@ func (b *examined) findMissed(v *Verdict) {
 			for _, r := range ranges {
 				v.MissedOffsets += r.To - r.From
 			}
-			partitions = append(partitions, layout.TopicPartition{Topic: name, Partition: number}.String())
+			partitions = append(partitions, naming.TopicPartition{Topic: name, Partition: number}.String())
 		}
 	}
 	v.noteNames("the cluster has deleted records of %s before they were copied: "+layout.MirrorStatusFile+" lists them as missed", partitions)

@@ -7,13 +7,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
 // A pair is a partition that both the backup and the cluster have. One goroutine at a time uses it.
 type pair struct {
-	layout.TopicPartition
+	naming.TopicPartition
 	// topicID is that of the cluster.
 	topicID string
 	log     *partition.Log

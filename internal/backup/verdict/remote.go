@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Cluster has the methods of cluster.Client that a comparison needs.
@@ -19,8 +19,8 @@ type Cluster interface {
 	FindTopics(context.Context, cluster.Broker, []string) (map[string]cluster.Topic, error)
 	TopicConfigs(ctx context.Context, names []string, found func(string, cluster.TopicConfig)) error
 	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
-	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[layout.TopicPartition]cluster.End, error)
-	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
+	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[naming.TopicPartition]cluster.End, error)
+	LogEnds(ctx context.Context, b cluster.Broker, epochs map[naming.TopicPartition]int32) map[naming.TopicPartition]cluster.LogEnd
 	Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)
 	VisibleGroups(context.Context) ([]string, error)
 	CommitsOfEach(ctx context.Context, groups []string) map[string]cluster.GroupCommits

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
@@ -41,7 +42,7 @@ func TestTopicsGroupsAndSettings(t *testing.T) {
 		"a deleted topic":   {func(c *fakeCluster) { clear(c.topics) }, "", "the cluster no longer has these topics of the backup: t"},
 		"created again":     {func(c *fakeCluster) { c.topics["t"].id = otherID }, "differs: topic t: it was created again", ""},
 		"no topic IDs":      {func(c *fakeCluster) { c.topics["t"].id = "" }, "", ""},
-		"a transaction":     {func(c *fakeCluster) { c.topics[layout.TransactionsTopic] = topicOf() }, "", "no __transaction_state yet"},
+		"a transaction":     {func(c *fakeCluster) { c.topics[naming.TransactionsTopic] = topicOf() }, "", "no __transaction_state yet"},
 		"a changed setting": {set("min.cleanable.dirty.ratio", "0.2"), "differs: topic t: min.cleanable.dirty.ratio is 0.10 in the backup, but 0.2 in the cluster", ""},
 		"a new setting":     {set("retention.ms", "1"), "differs: topic t: retention.ms is not set in the backup, but 1 in the cluster", ""},
 		"an empty policy":   {set("cleanup.policy", ""), "differs: topic t: cleanup.policy is not set in the backup, but empty", ""},
@@ -138,7 +139,7 @@ func TestMissed(t *testing.T) {
 	topics := map[string]*testTopic{topic: topicOf(), purged: {id: otherID}}
 	store := testMirror{topics: topics}.open(t, dir)
 	for _, name := range []string{topic, purged} {
-		must(t, store.RecordMissed(map[layout.TopicPartition]layout.OffsetRange{{Topic: name}: {To: 2}}))
+		must(t, store.RecordMissed(map[naming.TopicPartition]layout.OffsetRange{{Topic: name}: {To: 2}}))
 	}
 	must(t, store.Close())
 	must(t, testMirror{topics: topics}.open(t, dir).Close()) // a later run keeps the time

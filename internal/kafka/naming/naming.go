@@ -1,4 +1,4 @@
-// Package naming has the names that Kafka's protocol and its log directories share. Package layout exports them.
+// Package naming has the names that Kafka's protocol and its log directories share.
 package naming
 
 import (
@@ -47,9 +47,12 @@ func HasLegalCharacters(name string) bool {
 
 // The topics of Kafka's coordinators.
 const (
-	GroupsTopic       = "__consumer_offsets"
+	// GroupsTopic has the offsets that consumer groups committed.
+	GroupsTopic = "__consumer_offsets"
+	// TransactionsTopic has the state of transactions.
 	TransactionsTopic = "__transaction_state"
-	SharesTopic       = "__share_group_state"
+	// SharesTopic has the state of share groups.
+	SharesTopic = "__share_group_state"
 )
 
 // IsRepartitionTopic reports whether a topic is one whose records Kafka Streams deletes as soon as it has read them.

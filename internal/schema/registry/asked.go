@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"klogfs/internal/base/lru"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
-	"klogfs/logstore"
 )
 
 // askedMemory is how many bytes of the finders' replies are kept. A schema in use counts twice.
@@ -41,7 +41,7 @@ func newAsked(finders []Finder) *asked {
 }
 
 // replyNames returns the name of the last reply for an ID, and of the one that keys or values have used.
-func replyNames(id schema.ID, tp logstore.TopicPartition, keys bool) (last, used string) {
+func replyNames(id schema.ID, tp naming.TopicPartition, keys bool) (last, used string) {
 	last = tp.Topic + "/" + id.String()
 	return last, last + "/" + schema.Owner{Keys: keys}.Field()
 }
@@ -51,7 +51,7 @@ func replyNames(id schema.ID, tp logstore.TopicPartition, keys bool) (last, used
 //
 // A schema that was used stays. But keys don't take an old reply for values, because their subject may have got the same
 // number in another context since.
-func (a *asked) find(ctx context.Context, id schema.ID, tp logstore.TopicPartition, keys bool) (*schema.Schema, error) {
+func (a *asked) find(ctx context.Context, id schema.ID, tp naming.TopicPartition, keys bool) (*schema.Schema, error) {
 	if len(a.finders) == 0 {
 		return nil, nil
 	}
@@ -68,7 +68,7 @@ func (a *asked) find(ctx context.Context, id schema.ID, tp logstore.TopicPartiti
 }
 
 // recent returns a reply that is younger than maxAge. While the finders are unavailable, an older schema counts as one.
-func (a *asked) recent(ctx context.Context, name string, id schema.ID, tp logstore.TopicPartition) reply {
+func (a *asked) recent(ctx context.Context, name string, id schema.ID, tp naming.TopicPartition) reply {
 	old, ok := a.replies.Get(name)
 	if ok && time.Since(old.when) < maxAge {
 		return old
@@ -91,13 +91,13 @@ func (a *asked) keep(name string, r reply) {
 }
 
 // forget makes the next call of find ask again.
-func (a *asked) forget(id schema.ID, tp logstore.TopicPartition, keys bool) {
+func (a *asked) forget(id schema.ID, tp naming.TopicPartition, keys bool) {
 	last, used := replyNames(id, tp, keys)
 	a.replies.Remove(last)
 	a.replies.Remove(used)
 }
 
-func (a *asked) ask(ctx context.Context, id schema.ID, tp logstore.TopicPartition) reply {
+func (a *asked) ask(ctx context.Context, id schema.ID, tp naming.TopicPartition) reply {
 	var first error
 	for _, find := range a.finders {
 		s, err := find(ctx, id, tp)

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
 )
 
 // changing is a finder whose reply a test changes.
@@ -20,7 +20,7 @@ type changing struct {
 	calls      int
 }
 
-func (c *changing) find(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
+func (c *changing) find(context.Context, schema.ID, naming.TopicPartition) (*schema.Schema, error) {
 	c.calls++
 	return &schema.Schema{Text: c.value, Key: &schema.Schema{Text: c.key}}, c.err
 }
@@ -33,7 +33,7 @@ func TestKeysAskForThemselves(t *testing.T) {
 			a := newAsked([]Finder{finder.find})
 			check := func(keys bool, want string) {
 				t.Helper()
-				if s, err := a.find(t.Context(), schema.ID{Number: 1}, logstore.TopicPartition{Topic: "t"}, keys); err != nil || s.Text != want {
+				if s, err := a.find(t.Context(), schema.ID{Number: 1}, naming.TopicPartition{Topic: "t"}, keys); err != nil || s.Text != want {
 					t.Errorf("got %v and %v, want %s", s, err, want)
 				}
 			}
@@ -56,12 +56,12 @@ func TestLatestChecksReaders(t *testing.T) {
 	finder := &changing{value: "old", key: "key"}
 	r := New(Options{
 		Log: slog.New(slog.DiscardHandler), Finders: []Finder{finder.find},
-		Latest: func(context.Context, string, logstore.TopicPartition) (schema.Lookup, error) {
+		Latest: func(context.Context, string, naming.TopicPartition) (schema.Lookup, error) {
 			return schema.Lookup{ID: 1, Text: "new"}, nil
 		},
 	})
 	defer r.Close()
-	tp := logstore.TopicPartition{Topic: "t"}
+	tp := naming.TopicPartition{Topic: "t"}
 	if _, err := r.Latest("t-value", tp); err == nil || !strings.Contains(err.Error(), "another subject has its ID 1 too") {
 		t.Errorf("got %v", err)
 	}

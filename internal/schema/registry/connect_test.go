@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"klogfs/internal/schema/registry"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
@@ -25,8 +24,8 @@ func TestConnectJSON(t *testing.T) {
 	s := connectSite(t)
 	s.register(1, "a")
 	s.add("t",
-		logstore.ProducerRecord{Key: []byte(connectKey), Value: []byte(connectValue)}, logstore.ProducerRecord{Key: []byte(connectKey)},
-		logstore.ProducerRecord{Value: []byte("plain")}, value(1, "x"), logstore.ProducerRecord{Value: []byte(`{"schema":{`)})
+		format.ProducerRecord{Key: []byte(connectKey), Value: []byte(connectValue)}, format.ProducerRecord{Key: []byte(connectKey)},
+		format.ProducerRecord{Value: []byte("plain")}, value(1, "x"), format.ProducerRecord{Value: []byte(`{"schema":{`)})
 	want := connectShown + "\nnull\n\"plain\"\n" + line("a", "x") + `{"base64":"eyJzY2hlbWEiOns=","error":"can't be decoded as connect-json: it isn't valid`
 	if got := s.text("t"); !strings.HasPrefix(got, want) {
 		t.Errorf("got %s, want %s", got, want)

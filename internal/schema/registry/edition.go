@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema/serde"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
@@ -18,7 +18,7 @@ const checkPatience = 250 * time.Millisecond
 // editions has the current edition of a partition.
 type editions struct {
 	r        *Registry
-	tp       logstore.TopicPartition
+	tp       naming.TopicPartition
 	last     atomic.Pointer[edition] // nil before the first use
 	checking timelimit.Task
 }
@@ -60,7 +60,7 @@ func (all *editions) newEdition(number uint64) *edition {
 // edition implements format.Schemas.
 type edition struct {
 	r      *Registry
-	tp     logstore.TopicPartition
+	tp     naming.TopicPartition
 	number uint64
 	serde  serde.Options
 	// Keys that only look as if they had IDs are common. They must not keep the schemas of values from being looked up.

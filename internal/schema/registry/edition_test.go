@@ -42,7 +42,7 @@ func TestSamples(t *testing.T) {
 	s := newSite(t)
 	write := func(topic, text string) {
 		for line := range strings.Lines(text) {
-			var r logstore.ProducerRecord
+			var r format.ProducerRecord
 			must(t, new(format.Parser).Parse(format.JSONL, []byte(strings.TrimSuffix(line, "\n")), &r))
 			s.add(topic, r)
 		}
@@ -103,7 +103,7 @@ func TestOldReaderAfterCleaning(t *testing.T) {
 	s := newSite(t)
 	p := teststore.NewTopic(t, s.Store, "t", teststore.Compacted())
 	for i := range 60 {
-		s.add("t", logstore.ProducerRecord{Key: []byte(strconv.Itoa(i % 40)), Value: encoded(1, strconv.Itoa(i))})
+		s.add("t", format.ProducerRecord{Key: []byte(strconv.Itoa(i % 40)), Value: encoded(1, strconv.Itoa(i))})
 	}
 	old := openView(t, s.view("t"))
 	before, err := readFrom(old, 0)
@@ -124,7 +124,7 @@ func TestOldReaderAfterCleaning(t *testing.T) {
 func TestOpenReaderGetsNewID(t *testing.T) {
 	dir := t.TempDir()
 	writer := open(t, dir, logstore.Options{})
-	writer.add("t", logstore.ProducerRecord{Value: []byte("1")})
+	writer.add("t", format.ProducerRecord{Value: []byte("1")})
 	for i, s := range []*site{open(t, dir, logstore.Options{ReadOnly: true}), writer} {
 		p, want := s.topic("t"), s.text("t")
 		r := openView(t, p.View(format.Decoded))
@@ -150,7 +150,7 @@ func TestOtherPartitionsKeepSizes(t *testing.T) {
 	s.register(1, "a")
 	s.fill("found", 1, 1)
 	s.fill("missing", 3, 1)
-	s.add("plain", logstore.ProducerRecord{Value: []byte("v")})
+	s.add("plain", format.ProducerRecord{Value: []byte("v")})
 	want := s.fill("t", 2, 1)
 	s.measure()
 	s.register(2, "a")
@@ -168,7 +168,7 @@ func TestOneWarningPerSchema(t *testing.T) {
 	s := newSite(t)
 	s.register(1, "a")
 	s.add(registry.DefaultTopic, registration(2, "no schema"))
-	short := logstore.ProducerRecord{Value: encoded(1, "abc")[:7]}
+	short := format.ProducerRecord{Value: encoded(1, "abc")[:7]}
 	for _, topic := range []string{"t", "u"} {
 		s.add(topic, value(1, "v"), short, short, value(2, "v"), value(2, "v"), value(3, "v"), value(3, "v"), value(4, "v"))
 	}

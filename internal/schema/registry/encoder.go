@@ -8,17 +8,17 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
 	"klogfs/internal/schema/value"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
 // An Encoder implements format.Encoder. It looks up the latest version of each subject once.
 type Encoder struct {
 	r     *Registry
-	tp    logstore.TopicPartition
+	tp    naming.TopicPartition
 	serde serde.Options
 	// These override the choices of the lines.
 	key, value Choice
@@ -37,13 +37,13 @@ type Encoder struct {
 }
 
 // NewEncoder returns an encoder for the topic of a partition.
-func (r *Registry) NewEncoder(tp logstore.TopicPartition, key, value Choice) *Encoder {
+func (r *Registry) NewEncoder(tp naming.TopicPartition, key, value Choice) *Encoder {
 	decoding := sync.OnceValue(func() *edition { return (&editions{r: r, tp: tp}).newEdition(1) })
 	return &Encoder{r: r, tp: tp, serde: r.opts.Serdes.For(tp.Topic), key: key, value: value, decoding: decoding}
 }
 
 // EncoderFor returns an encoder for a file of a mount. If id is zero, the lines or the topic choose the schema of values.
-func (r *Registry) EncoderFor(tp logstore.TopicPartition, id schema.ID) format.Encoder {
+func (r *Registry) EncoderFor(tp naming.TopicPartition, id schema.ID) format.Encoder {
 	return r.NewEncoder(tp, Choice{}, Choice{ID: id})
 }
 

@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema/registry"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
@@ -15,9 +15,9 @@ func TestRecordsKeepTheirBytes(t *testing.T) {
 	s.version("copy-key", 1, 1, `"string"`, "")
 	s.version("copy-value", 1, 2, `["null","string"]`, "")
 	avroNull := []byte("\x00\x00\x00\x00\x02\x00")
-	s.add("t", logstore.ProducerRecord{Key: []byte("plain"), Value: avroNull}, logstore.ProducerRecord{Key: []byte(`"quoted"`), Value: avroNull},
-		logstore.ProducerRecord{Key: encoded(1, "k"), Value: []byte(`{"a":1}`)}, logstore.ProducerRecord{Key: encoded(1, "k"), Value: []byte("null")},
-		logstore.ProducerRecord{Key: encoded(1, "k"), Value: []byte("\xff")}, logstore.ProducerRecord{Key: encoded(1, "k")})
+	s.add("t", format.ProducerRecord{Key: []byte("plain"), Value: avroNull}, format.ProducerRecord{Key: []byte(`"quoted"`), Value: avroNull},
+		format.ProducerRecord{Key: encoded(1, "k"), Value: []byte(`{"a":1}`)}, format.ProducerRecord{Key: encoded(1, "k"), Value: []byte("null")},
+		format.ProducerRecord{Key: encoded(1, "k"), Value: []byte("\xff")}, format.ProducerRecord{Key: encoded(1, "k")})
 	must(t, s.write("copy", format.JSONL, regexp.MustCompile(`(?m)^.*"decoded":`).ReplaceAllString(s.records("t"), `{"decoded":`)))
 	must(t, compare(s.records("copy"), s.records("t")))
 
@@ -39,12 +39,12 @@ func TestCopyToOtherRegistry(t *testing.T) {
 	from.version("t-value", 1, 2, withField("a"), "")
 	to.version("t-value", 1, 1, withField("a"), "")
 	to.version("t-key", 1, 2, `"string"`, "")
-	from.add("t", logstore.ProducerRecord{Key: encoded(1, "k"), Value: encoded(2, "x")}, logstore.ProducerRecord{},
-		logstore.ProducerRecord{Key: []byte("plain"), Value: []byte(`{"a":"y"}`)})
-	to.add("want", logstore.ProducerRecord{Key: encoded(2, "k"), Value: encoded(1, "x")}, logstore.ProducerRecord{},
-		logstore.ProducerRecord{Key: encoded(2, "plain"), Value: encoded(1, "y")})
+	from.add("t", format.ProducerRecord{Key: encoded(1, "k"), Value: encoded(2, "x")}, format.ProducerRecord{},
+		format.ProducerRecord{Key: []byte("plain"), Value: []byte(`{"a":"y"}`)})
+	to.add("want", format.ProducerRecord{Key: encoded(2, "k"), Value: encoded(1, "x")}, format.ProducerRecord{},
+		format.ProducerRecord{Key: encoded(2, "plain"), Value: encoded(1, "y")})
 	w := to.writer("t", format.JSONL, registry.Choice{})
-	w.SetEncoder(to.registry.NewEncoder(logstore.TopicPartition{Topic: "t"}, registry.ParseChoice("t-key", ""), registry.ParseChoice("t-value", "")))
+	w.SetEncoder(to.registry.NewEncoder(naming.TopicPartition{Topic: "t"}, registry.ParseChoice("t-key", ""), registry.ParseChoice("t-value", "")))
 	_, err := w.Write([]byte(from.records("t")))
 	must(t, err)
 	must(t, compare(to.records("t"), to.records("want")))
@@ -60,7 +60,7 @@ func TestKeysBeforeSeparator(t *testing.T) {
 	s.version("avro-key", 1, 1, `"string"`, "")
 	for topic, want := range map[string]string{"plain": "k", "avro": string(encoded(1, "k")), "numbers": "\x00\x00\x00\x07"} {
 		syntax := format.Syntax{Format: format.Decoded, Separator: []byte("|"), EmptyIsNull: true}
-		syntax.Encoder = s.registry.NewEncoder(logstore.TopicPartition{Topic: topic}, registry.Choice{}, registry.Choice{})
+		syntax.Encoder = s.registry.NewEncoder(naming.TopicPartition{Topic: topic}, registry.Choice{}, registry.Choice{})
 		var r format.ProducerRecord
 		must(t, new(format.Parser).ParseAs(&syntax, []byte(map[bool]string{false: "k|", true: "7|"}[topic == "numbers"]), &r))
 		if string(r.Key) != want || r.Value != nil {

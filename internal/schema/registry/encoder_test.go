@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
@@ -25,7 +26,7 @@ import (
 func (s *site) version(subject string, version, id int, text, more string) {
 	s.t.Helper()
 	quoted, _ := json.Marshal(text) // a string can't fail
-	s.add(registry.DefaultTopic, logstore.ProducerRecord{
+	s.add(registry.DefaultTopic, format.ProducerRecord{
 		Key:   fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":%q,"version":%d}`, subject, version),
 		Value: fmt.Appendf(nil, `{"id":%d,"schema":%s%s}`, id, quoted, more),
 	})
@@ -78,7 +79,7 @@ func TestLatestVersion(t *testing.T) {
 	must(t, err)
 	must(t, compare(readAll(t, s.topic("t").View(format.Values)), fmt.Sprintf("%s\n\n%s\n%s\n%s\n", encoded(12, "1"), encoded(12, "2"), encoded(14, "3"), encoded(13, "4"))))
 
-	s.add(registry.DefaultTopic, logstore.ProducerRecord{Key: []byte(`{"keytype":"DELETE_SUBJECT","subject":"t-value"}`), Value: []byte(`{"subject":"t-value","version":4}`)})
+	s.add(registry.DefaultTopic, format.ProducerRecord{Key: []byte(`{"keytype":"DELETE_SUBJECT","subject":"t-value"}`), Value: []byte(`{"subject":"t-value","version":4}`)})
 	s.version("t-shop.R", 1, 11, withField("a"), "")
 	err = s.write("t", format.Decoded, `{"d":"5"}`)
 	if checkError(t, err, `no subject "t-value"`, `it has "t-shop.R"`); !errors.Is(err, format.ErrNoSchema) {
@@ -157,7 +158,7 @@ func TestEncodedKeysChoosePartitions(t *testing.T) {
 	topic, err := s.TopicLog("t")
 	must(t, err)
 	w := produce.NewLineWriter(topic, format.JSONL)
-	w.SetEncoder(s.registry.EncoderFor(logstore.TopicPartition{Topic: "t"}, schema.ID{}))
+	w.SetEncoder(s.registry.EncoderFor(naming.TopicPartition{Topic: "t"}, schema.ID{}))
 	want := map[int]int64{}
 	for _, key := range strings.Split("abcdefgh", "") {
 		_, err := fmt.Fprintf(w, `{"value":"v","decoded":{"key":%q}}`+"\n", key)
@@ -174,14 +175,14 @@ func TestEncodedKeysChoosePartitions(t *testing.T) {
 func TestUndecodedValuesAreWrittenBack(t *testing.T) {
 	s := newSite(t)
 	s.version("copy-value", 1, 1, withField("a"), "")
-	s.add("t", value(1, "x"), value(9, "unknown"), logstore.ProducerRecord{})
+	s.add("t", value(1, "x"), value(9, "unknown"), format.ProducerRecord{})
 	must(t, s.write("copy", format.Decoded, s.text("t")))
 	must(t, compare(s.records("copy"), s.records("t")))
 }
 
 // If the registry can't be asked, a key must not be taken for one without a schema.
 func TestKeysDuringOutage(t *testing.T) {
-	s := openWith(t, registry.Options{Latest: func(context.Context, string, logstore.TopicPartition) (schema.Lookup, error) {
+	s := openWith(t, registry.Options{Latest: func(context.Context, string, naming.TopicPartition) (schema.Lookup, error) {
 		return schema.Lookup{}, errors.New("unreachable")
 	}})
 	s.version("t-value", 1, 1, withField("a"), "")
@@ -233,7 +234,7 @@ func TestOtherSerializers(t *testing.T) {
 		must(t, opts.Serdes.Add(c.rule))
 		s := openWith(t, opts)
 		s.register(1, "a")
-		s.add("t", logstore.ProducerRecord{Key: []byte(c.key), Value: []byte(c.value), Headers: c.headers})
+		s.add("t", format.ProducerRecord{Key: []byte(c.key), Value: []byte(c.value), Headers: c.headers})
 		printed := s.records("t")
 		_, got, _ := strings.Cut(strings.TrimSuffix(printed, "}\n"), `"decoded":`)
 		if got != c.want {

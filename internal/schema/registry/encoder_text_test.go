@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema/registry"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
 // keyOf returns the decoded key of a line, "none", or "error".
 func (s *site) keyOf(syntax format.Syntax, key registry.Choice, line string) string {
 	s.t.Helper()
-	syntax.Encoder = s.registry.NewEncoder(logstore.TopicPartition{Topic: "t"}, key, registry.Choice{})
-	var r logstore.ProducerRecord
+	syntax.Encoder = s.registry.NewEncoder(naming.TopicPartition{Topic: "t"}, key, registry.Choice{})
+	var r format.ProducerRecord
 	err := new(format.Parser).ParseAs(&syntax, []byte(line), &r)
 	if err != nil {
 		return "error"

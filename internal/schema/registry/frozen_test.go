@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
@@ -42,7 +43,7 @@ func TestManyMissingIDs(t *testing.T) {
 // The sizes are used again, unless it was asked for other ones.
 func TestManyMissingKeys(t *testing.T) {
 	var asked sync.Map
-	finder := func(_ context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
+	finder := func(_ context.Context, id schema.ID, _ naming.TopicPartition) (*schema.Schema, error) {
 		if asked.Store(id, true); id.Number >= 100 {
 			return nil, errors.New("unknown")
 		}
@@ -50,9 +51,9 @@ func TestManyMissingKeys(t *testing.T) {
 	}
 	dir := t.TempDir()
 	s := open(t, dir, logstore.Options{}, finder)
-	var records []logstore.ProducerRecord
+	var records []format.ProducerRecord
 	for i := range 1000 {
-		records = append(records, logstore.ProducerRecord{Key: encoded(100+i, "key"), Value: encoded(1+i/100, "v")})
+		records = append(records, format.ProducerRecord{Key: encoded(100+i, "key"), Value: encoded(1+i/100, "v")})
 	}
 	s.add("t", records...)
 	text := readAll(t, s.topic("t").View(format.JSONL))
@@ -80,7 +81,7 @@ func TestManyMissingKeys(t *testing.T) {
 // TestManyMissingIDsAtOnce checks that readers who begin at different records agree, whichever IDs are remembered.
 func TestManyMissingIDsAtOnce(t *testing.T) {
 	const parts, each = 8, 50
-	s := open(t, t.TempDir(), logstore.Options{}, func(_ context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
+	s := open(t, t.TempDir(), logstore.Options{}, func(_ context.Context, id schema.ID, _ naming.TopicPartition) (*schema.Schema, error) {
 		return nil, fmt.Errorf("%s is unknown", id)
 	})
 	s.add("t", withIDs(1, parts*each)...)
@@ -105,8 +106,8 @@ func TestManyMissingIDsAtOnce(t *testing.T) {
 func TestLongKeys(t *testing.T) {
 	s := newSite(t)
 	s.register(1, "a")
-	s.add("t", logstore.ProducerRecord{Key: binary.BigEndian.AppendUint64(nil, 1797516000123), Value: []byte("v")},
-		logstore.ProducerRecord{Key: encoded(1, "ab"), Value: []byte("v")})
+	s.add("t", format.ProducerRecord{Key: binary.BigEndian.AppendUint64(nil, 1797516000123), Value: []byte("v")},
+		format.ProducerRecord{Key: encoded(1, "ab"), Value: []byte("v")})
 	text := readAll(t, s.topic("t").View(format.JSONL))
 	checkCount(t, text, `"decoded"`, 1)
 	checkCount(t, text, `"decoded":{"key":{"a":"ab"},"value":"v","keySchema":{"id":1},"valueSchema":{"type":"text"}}`, 1)
@@ -116,7 +117,7 @@ func TestLongKeys(t *testing.T) {
 // TestManyLargeSchemas checks that a registry can't fill the memory by having a large schema for each ID.
 func TestManyLargeSchemas(t *testing.T) {
 	large := &schema.Schema{Type: schema.JSON, Text: strings.Repeat(" ", schema.MaxSize)}
-	s := open(t, t.TempDir(), logstore.Options{}, func(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
+	s := open(t, t.TempDir(), logstore.Options{}, func(context.Context, schema.ID, naming.TopicPartition) (*schema.Schema, error) {
 		return large, nil
 	})
 	s.add("t", withIDs(1, 30)...)

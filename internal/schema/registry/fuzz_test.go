@@ -11,11 +11,11 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
@@ -39,8 +39,8 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, registered, key, value, header []byte) {
 		r := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler)})
 		defer r.Close()
-		r.ReadFrom(source.Schemas(sourceOf(t, func(context.Context) ([]logstore.ProducerRecord, error) {
-			return []logstore.ProducerRecord{registration(2, withField("b")), {Key: registration(1, "").Key, Value: registered}}, nil
+		r.ReadFrom(source.Schemas(sourceOf(t, func(context.Context) ([]format.ProducerRecord, error) {
+			return []format.ProducerRecord{registration(2, withField("b")), {Key: registration(1, "").Key, Value: registered}}, nil
 		})))
 		var recs batch.Records
 		must(t, new(batch.Decoder).Decode(testbatch.New(t, batch.BuilderOptions{}, func(b *batch.Builder) {
@@ -48,7 +48,7 @@ func FuzzRecord(f *testing.F) {
 		}), &recs))
 		for _, in := range []format.Format{format.Decoded, format.JSONL} {
 			formatter := func() format.Formatter {
-				return format.NewFormatters(logstore.TopicPartition{Topic: "t"}, r).Formatter(in)
+				return format.NewFormatters(naming.TopicPartition{Topic: "t"}, r).Formatter(in)
 			}
 			var sizes format.Sizes
 			must(t, sizes.AddRecords(formatter(), &recs))

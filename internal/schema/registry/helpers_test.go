@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
@@ -36,9 +37,9 @@ func withField(name string) string {
 }
 
 // registration returns the record with which a registry stores an Avro schema.
-func registration(id int, text string) logstore.ProducerRecord {
+func registration(id int, text string) format.ProducerRecord {
 	quoted, _ := json.Marshal(text) // a string can't fail
-	return logstore.ProducerRecord{
+	return format.ProducerRecord{
 		Key:   fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"s%d","version":1,"magic":1}`, id),
 		Value: fmt.Appendf(nil, `{"subject":"s%d","version":1,"id":%d,"schema":%s}`, id, id, quoted),
 	}
@@ -50,8 +51,8 @@ func encoded(id int, s string) []byte {
 }
 
 // value returns a record whose value is encoded.
-func value(id int, s string) logstore.ProducerRecord {
-	return logstore.ProducerRecord{Value: encoded(id, s)}
+func value(id int, s string) format.ProducerRecord {
+	return format.ProducerRecord{Value: encoded(id, s)}
 }
 
 // line returns the text of such a value in the format Decoded, if its schema is withField.
@@ -81,13 +82,13 @@ func newSite(t *testing.T) *site { return open(t, t.TempDir(), logstore.Options{
 // topic returns the partition of a topic. It creates the topic if it doesn't exist.
 func (s *site) topic(name string) *logstore.Partition {
 	s.t.Helper()
-	if p, err := s.Partition(logstore.TopicPartition{Topic: name}); err == nil {
+	if p, err := s.Partition(naming.TopicPartition{Topic: name}); err == nil {
 		return p
 	}
 	return teststore.NewTopic(s.t, s.Store, name, nil)
 }
 
-func (s *site) add(topic string, records ...logstore.ProducerRecord) {
+func (s *site) add(topic string, records ...format.ProducerRecord) {
 	s.t.Helper()
 	_, err := s.topic(topic).Append(records...)
 	must(s.t, err)
@@ -200,13 +201,13 @@ type memorySource struct {
 	source.Reader
 	tb testing.TB
 	// list returns the records.
-	list    func(context.Context) ([]logstore.ProducerRecord, error)
-	records []logstore.ProducerRecord
+	list    func(context.Context) ([]format.ProducerRecord, error)
+	records []format.ProducerRecord
 	// onRead, if not nil, is called before a record is read, and can make that fail.
 	onRead func(offset int64) error
 }
 
-func sourceOf(tb testing.TB, list func(context.Context) ([]logstore.ProducerRecord, error)) *memorySource {
+func sourceOf(tb testing.TB, list func(context.Context) ([]format.ProducerRecord, error)) *memorySource {
 	return &memorySource{tb: tb, list: list}
 }
 
@@ -218,7 +219,7 @@ func (s *memorySource) Logs(ctx context.Context) (_ []source.State, err error) {
 	return []source.State{{Reader: s, End: int64(len(s.records))}}, err
 }
 
-func (s *memorySource) Read(_ context.Context, only logstore.Selection, _ int) (part source.Part, err error) {
+func (s *memorySource) Read(_ context.Context, only view.Selection, _ int) (part source.Part, err error) {
 	if s.onRead != nil {
 		err = s.onRead(only.From)
 	}

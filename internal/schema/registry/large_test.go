@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
@@ -30,7 +31,7 @@ func TestLongText(t *testing.T) {
 	s.register(2, name)
 	var lines []string
 	for n := range 42 {
-		records := []logstore.ProducerRecord{value(1, name)}
+		records := []format.ProducerRecord{value(1, name)}
 		if lines = append(lines, line("a", name)); n == 40 {
 			for i := range format.MaxBatchText/len(name) + 10 {
 				records, lines = append(records, value(2, fmt.Sprint(i))), append(lines, line(name, fmt.Sprint(i)))
@@ -51,7 +52,7 @@ func TestLargeRecords(t *testing.T) {
 	s.register(1, "a")
 	s.add(registry.DefaultTopic, jsonRegistration(2))
 	spaces := append(binary.BigEndian.AppendUint32([]byte{0}, 2), "["+strings.Repeat(" \n", n/2)+"]"...)
-	s.add("t", value(1, "first"), value(1, strings.Repeat("\n", n)), logstore.ProducerRecord{Value: spaces}, value(1, "last"))
+	s.add("t", value(1, "first"), value(1, strings.Repeat("\n", n)), format.ProducerRecord{Value: spaces}, value(1, "last"))
 	want := line("a", "first") + line("a", strings.Repeat(`\n`, n)) + "[]\n" + line("a", "last")
 	checkReader(t, openView(t, s.view("t")), want)
 
@@ -68,9 +69,9 @@ func TestLargeRecords(t *testing.T) {
 // 160 MB.
 func TestLargestPayload(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
-		schemas := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]logstore.ProducerRecord, error) {
-			return []logstore.ProducerRecord{jsonRegistration(1)}, nil
-		}).For(logstore.TopicPartition{Topic: "t"})()
+		schemas := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]format.ProducerRecord, error) {
+			return []format.ProducerRecord{jsonRegistration(1)}, nil
+		}).For(naming.TopicPartition{Topic: "t"})()
 		for size, want := range map[int]string{16 << 20: "1", 16<<20 + 1: "can't be decoded with schema 1: it has more than 16 MiB"} {
 			text, err := schemas.AppendValue(nil, &batch.Record{Value: []byte("\x00\x00\x00\x00\x01" + strings.Repeat(" ", size-1) + "1")})
 			if err != nil {
@@ -82,8 +83,8 @@ func TestLargestPayload(t *testing.T) {
 }
 
 // jsonRegistration returns the record with which a registry stores a JSON Schema.
-func jsonRegistration(id int) logstore.ProducerRecord {
-	return logstore.ProducerRecord{Key: registration(id, "").Key, Value: fmt.Appendf(nil, `{"id":%d,"schemaType":"JSON","schema":"{}"}`, id)}
+func jsonRegistration(id int) format.ProducerRecord {
+	return format.ProducerRecord{Key: registration(id, "").Key, Value: fmt.Appendf(nil, `{"id":%d,"schemaType":"JSON","schema":"{}"}`, id)}
 }
 
 // TestSmallDecodeBudget checks that a reader that holds all memory for decoding can wait for a large batch of schemas.
@@ -122,7 +123,7 @@ func TestAnnounceWithSchemas(t *testing.T) {
 			writer := open(t, dir, logstore.Options{})
 			writer.register(1, strings.Repeat("n", 2000))
 			for i := range c.batches {
-				records := make([]logstore.ProducerRecord, 10)
+				records := make([]format.ProducerRecord, 10)
 				for j := range records {
 					records[j] = value(c.id, fmt.Sprintf("%01000d", 10*i+j))
 				}

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
-	"klogfs/logstore"
 )
 
 // The last resort is for finders that can't answer, not for an ID that they lack.
@@ -17,7 +17,7 @@ func TestLastResort(t *testing.T) {
 			Log: slog.New(slog.DiscardHandler), Finders: []Finder{finder.find},
 			LastResort: func(schema.ID, string) *schema.Schema { return &schema.Schema{Text: "old"} },
 		})
-		found, err := r.Find(schema.ID{Number: 1}, logstore.TopicPartition{Topic: "t"})
+		found, err := r.Find(schema.ID{Number: 1}, naming.TopicPartition{Topic: "t"})
 		if (err == nil) != isUsed {
 			t.Errorf("%v: got %v and %v", cause, found, err)
 		}

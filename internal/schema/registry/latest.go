@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
-	"klogfs/logstore"
 )
 
 // Latest looks for the latest version of a subject that isn't deleted, as schema.Lookup describes it. It returns an error if
 // it can't tell whether there is one, or if the topic can't use it.
-func (r *Registry) Latest(subject string, tp logstore.TopicPartition) (schema.Lookup, error) {
+func (r *Registry) Latest(subject string, tp naming.TopicPartition) (schema.Lookup, error) {
 	found, err := r.askLatest(subject, tp)
 	switch {
 	case err != nil:
@@ -36,7 +36,7 @@ func (r *Registry) Latest(subject string, tp logstore.TopicPartition) (schema.Lo
 }
 
 // askLatest asks the finder, and then looks at the topic.
-func (r *Registry) askLatest(subject string, tp logstore.TopicPartition) (found schema.Lookup, err error) {
+func (r *Registry) askLatest(subject string, tp naming.TopicPartition) (found schema.Lookup, err error) {
 	if r.opts.Latest != nil {
 		found, err = r.opts.Latest(r.ctx, subject, tp)
 		if err == nil {
@@ -56,7 +56,7 @@ func (r *Registry) askLatest(subject string, tp logstore.TopicPartition) (found 
 
 // isMisread reports whether readers of a topic's keys, or else of its values, get another schema for the ID of a version.
 // If they get none, the encoder reports that when it asks for the ID.
-func (r *Registry) isMisread(latest schema.Lookup, tp logstore.TopicPartition, keys bool) bool {
+func (r *Registry) isMisread(latest schema.Lookup, tp naming.TopicPartition, keys bool) bool {
 	id := schema.ID{Number: latest.ID}
 	differs := func() bool {
 		read, err := r.findFor(id, tp, keys)
@@ -69,7 +69,7 @@ func (r *Registry) isMisread(latest schema.Lookup, tp logstore.TopicPartition, k
 	return differs()
 }
 
-func misread(id int32, tp logstore.TopicPartition) error {
+func misread(id int32, tp naming.TopicPartition) error {
 	return fmt.Errorf("another subject has its ID %d too, so readers of %s may take another schema; "+
 		"register it under the topic's own subject", id, tp.Topic)
 }

@@ -5,13 +5,13 @@ import (
 	"path/filepath"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
 )
 
 // TestSchemasOfMount checks each kind of file that a mount can have for an ID. The file has schemaType, schema and references,
@@ -33,7 +33,7 @@ func TestSchemasOfMount(t *testing.T) {
 	for i, want := range []string{"the text", "the reason", "cannot unmarshal", "no such file"} {
 		checkFind(t, r, int32(i+1), "t", want)
 	}
-	schemas := r.For(logstore.TopicPartition{Topic: "t"})()
+	schemas := r.For(naming.TopicPartition{Topic: "t"})()
 	for id := 10; id < 200; id++ {
 		checkValue(t, schemas, id, "schema")
 	}

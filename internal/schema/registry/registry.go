@@ -15,9 +15,9 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
@@ -45,10 +45,10 @@ type Options struct {
 }
 
 // A Finder asks another process for the schema of a record in a partition.
-type Finder func(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
+type Finder func(ctx context.Context, id schema.ID, tp naming.TopicPartition) (*schema.Schema, error)
 
 // A SubjectFinder asks another process for the latest version of a subject.
-type SubjectFinder func(ctx context.Context, subject string, tp logstore.TopicPartition) (schema.Lookup, error)
+type SubjectFinder func(ctx context.Context, subject string, tp naming.TopicPartition) (schema.Lookup, error)
 
 // Registry implements format.Registry. It is safe for concurrent use.
 type Registry struct {
@@ -100,12 +100,12 @@ func (r *Registry) ClusterID() string { return r.topic.cluster }
 func (r *Registry) Close() { r.cancel() }
 
 // For implements format.Registry.
-func (r *Registry) For(tp logstore.TopicPartition) func() format.Schemas {
+func (r *Registry) For(tp naming.TopicPartition) func() format.Schemas {
 	return (&editions{r: r, tp: tp}).current
 }
 
 // Find returns the schemas for the values and keys of a partition, as schema.Pair joins them. An error says why they are missing.
-func (r *Registry) Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
+func (r *Registry) Find(id schema.ID, tp naming.TopicPartition) (*schema.Schema, error) {
 	known := sync.OnceValue(func() contents { return r.contentsFor(id, tp, false, true) })
 	var values, keys schema.Meaning
 	values.Schema, values.Err = r.find(id, tp, false, known)
@@ -119,13 +119,13 @@ func (r *Registry) Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schem
 }
 
 // findFor returns the schema for the keys of a partition, or else for its values.
-func (r *Registry) findFor(id schema.ID, tp logstore.TopicPartition, keys bool) (*schema.Schema, error) {
+func (r *Registry) findFor(id schema.ID, tp naming.TopicPartition, keys bool) (*schema.Schema, error) {
 	return r.find(id, tp, keys, func() contents { return r.contentsFor(id, tp, keys) })
 }
 
 // contentsFor returns recent contents of the topic, or the current ones if those lack a schema for keys or values. It may be
 // as new as the record.
-func (r *Registry) contentsFor(id schema.ID, tp logstore.TopicPartition, keys ...bool) contents {
+func (r *Registry) contentsFor(id schema.ID, tp naming.TopicPartition, keys ...bool) contents {
 	known := r.topic.catchUp(r.ctx, maxAge, r.opts.Patience)
 	for _, forKeys := range keys {
 		if _, err := known.find(id, tp, forKeys); err != nil {
@@ -136,7 +136,7 @@ func (r *Registry) contentsFor(id schema.ID, tp logstore.TopicPartition, keys ..
 }
 
 // find asks the finders, and then looks at the contents of the topic. If none has the schema, it returns the first error.
-func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, keys bool, known func() contents) (*schema.Schema, error) {
+func (r *Registry) find(id schema.ID, tp naming.TopicPartition, keys bool, known func() contents) (*schema.Schema, error) {
 	s, first := r.asked.find(r.ctx, id, tp, keys)
 	if s != nil {
 		return s, nil
@@ -157,7 +157,7 @@ func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, keys bool, kno
 const mostLogged = 100
 
 // warn logs that a record can't be decoded, unless that was done for its schema.
-func (r *Registry) warn(a *answer, tp logstore.TopicPartition, offset int64, cause error) {
+func (r *Registry) warn(a *answer, tp naming.TopicPartition, offset int64, cause error) {
 	if a.logged.Swap(true) || r.ctx.Err() != nil {
 		return
 	}

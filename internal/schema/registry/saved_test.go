@@ -90,7 +90,7 @@ func TestOldReaderKeepsSavedSizes(t *testing.T) {
 }
 
 // withIDs returns a value for each ID from first to last.
-func withIDs(first, last int) (records []logstore.ProducerRecord) {
+func withIDs(first, last int) (records []format.ProducerRecord) {
 	for id := first; id <= last; id++ {
 		records = append(records, value(id, "v"))
 	}

@@ -11,9 +11,10 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // maxAge is how long an answer is used without asking again.
@@ -54,7 +55,7 @@ type contents struct {
 }
 
 // find returns the schema for the keys of a partition, or else for its values.
-func (c contents) find(id schema.ID, tp logstore.TopicPartition, keys bool) (*schema.Schema, error) {
+func (c contents) find(id schema.ID, tp naming.TopicPartition, keys bool) (*schema.Schema, error) {
 	s, err := c.Find(id, tp.Topic)
 	if err == nil {
 		s, err = s.For(keys)
@@ -91,7 +92,7 @@ func (t *topic) update(ctx context.Context) {
 		return
 	}
 	logs, err := t.read(ctx)
-	if errors.Is(err, logstore.ErrDeleted) { // a new one may have its name
+	if errors.Is(err, layout.ErrDeleted) { // a new one may have its name
 		logs, err = t.read(ctx)
 	}
 	notFound := "not found in the topic " + t.name

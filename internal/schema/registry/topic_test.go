@@ -12,12 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
 
@@ -45,7 +47,7 @@ func TestTopicChanges(t *testing.T) {
 		}, "ab"},
 		"compacted": {func(s *site) {
 			p := s.topic(registry.DefaultTopic)
-			s.add(registry.DefaultTopic, logstore.ProducerRecord{Key: registration(1, "").Key})
+			s.add(registry.DefaultTopic, format.ProducerRecord{Key: registration(1, "").Key})
 			teststore.Roll(s.t, p)
 			_, err := s.CompactTopics(s.t.Context(), teststore.AllTopics)
 			must(s.t, err)
@@ -77,7 +79,7 @@ func TestDamagedTopic(t *testing.T) {
 	s := open(t, dir, logstore.Options{})
 	s.register(1, "a")
 	s.register(2, "b")
-	s.add(registry.DefaultTopic, logstore.ProducerRecord{Key: registration(3, "").Key, Value: []byte("{")})
+	s.add(registry.DefaultTopic, format.ProducerRecord{Key: registration(3, "").Key, Value: []byte("{")})
 	s.register(4, "d")
 	s.add("t", withIDs(1, 4)...)
 	teststore.Close(t, s.Store)
@@ -92,7 +94,7 @@ func TestDamagedTopic(t *testing.T) {
 }
 
 // bubbleRegistry returns a registry for a test with a fake clock. Its topic has the schemas that read returns.
-func bubbleRegistry(t *testing.T, opts registry.Options, read func(context.Context) ([]logstore.ProducerRecord, error)) *registry.Registry {
+func bubbleRegistry(t *testing.T, opts registry.Options, read func(context.Context) ([]format.ProducerRecord, error)) *registry.Registry {
 	opts.Log, opts.Topic = slog.New(slog.DiscardHandler), registry.DefaultTopic
 	r := registry.New(opts)
 	r.ReadFrom(source.Schemas(sourceOf(t, read)))
@@ -103,7 +105,7 @@ func bubbleRegistry(t *testing.T, opts registry.Options, read func(context.Conte
 // checkFind checks that the text of a schema, or else the error, contains want.
 func checkFind(t *testing.T, r *registry.Registry, id int32, topic, want string) {
 	t.Helper()
-	s, err := r.Find(schema.ID{Number: id}, logstore.TopicPartition{Topic: topic})
+	s, err := r.Find(schema.ID{Number: id}, naming.TopicPartition{Topic: topic})
 	got := fmt.Sprint(err)
 	if err == nil {
 		got = s.Text
@@ -124,11 +126,11 @@ func TestSlowTopic(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		const patience = 10 * time.Second
 		release := make(chan struct{})
-		r := bubbleRegistry(t, registry.Options{Patience: patience}, func(context.Context) ([]logstore.ProducerRecord, error) {
+		r := bubbleRegistry(t, registry.Options{Patience: patience}, func(context.Context) ([]format.ProducerRecord, error) {
 			<-release
-			return []logstore.ProducerRecord{registration(1, withField("a"))}, nil
+			return []format.ProducerRecord{registration(1, withField("a"))}, nil
 		})
-		current, begun := r.For(logstore.TopicPartition{Topic: "t"}), time.Now()
+		current, begun := r.For(naming.TopicPartition{Topic: "t"}), time.Now()
 		old := current()
 		checkValue(t, old, 1, "takes long")
 		checkValue(t, old, 2, "takes long")
@@ -148,8 +150,8 @@ func TestFailingTopic(t *testing.T) {
 		const timeout = 5 * time.Second
 		var down atomic.Bool
 		var failures atomic.Int32
-		records := []logstore.ProducerRecord{registration(1, "one")}
-		r := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]logstore.ProducerRecord, error) {
+		records := []format.ProducerRecord{registration(1, "one")}
+		r := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]format.ProducerRecord, error) {
 			if down.Load() {
 				failures.Add(1)
 				pass(timeout)
@@ -165,7 +167,7 @@ func TestFailingTopic(t *testing.T) {
 			checkFind(t, r, 2, "t", "can't read the topic _schemas: no leader")
 			checkFind(t, r, 1, "t", "one")
 		}
-		_, err := r.Find(schema.ID{Number: 2}, logstore.TopicPartition{Topic: "t"})
+		_, err := r.Find(schema.ID{Number: 2}, naming.TopicPartition{Topic: "t"})
 		if !errors.Is(err, schema.ErrUnavailable) {
 			t.Errorf("a search would take %q for a schema that doesn't exist", err)
 		}
@@ -182,11 +184,11 @@ func TestFailingTopic(t *testing.T) {
 func TestChangedSchema(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		var reads atomic.Int32
-		records := []logstore.ProducerRecord{registration(1, withField("a"))}
-		current := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]logstore.ProducerRecord, error) {
+		records := []format.ProducerRecord{registration(1, withField("a"))}
+		current := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]format.ProducerRecord, error) {
 			reads.Add(1)
 			return records, nil
-		}).For(logstore.TopicPartition{Topic: "t"})
+		}).For(naming.TopicPartition{Topic: "t"})
 		if current(); reads.Load() != 0 {
 			t.Error("the topic was read before a record needed it")
 		}
@@ -207,8 +209,8 @@ func TestChangedSchema(t *testing.T) {
 func TestFailureWithinTopic(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		var starts []int64
-		topic := sourceOf(t, func(context.Context) ([]logstore.ProducerRecord, error) {
-			return []logstore.ProducerRecord{registration(1, "found"), registration(2, "found")}, nil
+		topic := sourceOf(t, func(context.Context) ([]format.ProducerRecord, error) {
+			return []format.ProducerRecord{registration(1, "found"), registration(2, "found")}, nil
 		})
 		topic.onRead = func(offset int64) error {
 			if starts = append(starts, offset); len(starts) == 2 {
@@ -234,7 +236,7 @@ func TestFinders(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		var asked []string
 		finder := func(name string, ids *[]int32) registry.Finder {
-			return func(_ context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
+			return func(_ context.Context, id schema.ID, tp naming.TopicPartition) (*schema.Schema, error) {
 				if asked = append(asked, name+id.String()+tp.Topic); !slices.Contains(*ids, id.Number) {
 					return nil, errors.New("not at " + name)
 				}
@@ -243,8 +245,8 @@ func TestFinders(t *testing.T) {
 		}
 		a, b := []int32{1}, []int32{1, 2}
 		r := bubbleRegistry(t, registry.Options{Finders: []registry.Finder{finder("a", &a), finder("b", &b)}},
-			func(context.Context) ([]logstore.ProducerRecord, error) {
-				return []logstore.ProducerRecord{registration(2, "from the topic"), registration(3, "from the topic")}, nil
+			func(context.Context) ([]format.ProducerRecord, error) {
+				return []format.ProducerRecord{registration(2, "from the topic"), registration(3, "from the topic")}, nil
 			})
 		check := func(topic, wantAsked string, wants ...string) {
 			t.Helper()

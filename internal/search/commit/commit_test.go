@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
@@ -20,7 +21,7 @@ import (
 	"klogfs/logstore"
 )
 
-var tp = logstore.TopicPartition{Topic: "t"}
+var tp = naming.TopicPartition{Topic: "t"}
 
 // site is a store whose topic has ten lines of two bytes. Its commits can fail after they have taken effect.
 type site struct {

@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/partition"
 )
 
 const (
@@ -30,7 +32,7 @@ func SignalTime() time.Duration { return timelimit.Of(signalWait + lastCommitWai
 
 var errUncommitted = errors.New("the last records are not committed, so the next run repeats them")
 
-type offsets = map[logstore.TopicPartition]int64
+type offsets = map[naming.TopicPartition]int64
 
 // Options say for which group a search commits.
 type Options struct {
@@ -54,7 +56,7 @@ type committer struct {
 	// committed has the offsets of the search's partitions, as far as they are confirmed.
 	committed offsets
 	// unconfirmed has those of commits that have failed, but may have taken effect.
-	unconfirmed map[logstore.TopicPartition][]int64
+	unconfirmed map[naming.TopicPartition][]int64
 	renewed     time.Time
 
 	// wasAway belongs to the goroutine that calls advance.
@@ -62,7 +64,7 @@ type committer struct {
 }
 
 func newCommitter(opts Options) *committer {
-	return &committer{Options: opts, committed: offsets{}, unconfirmed: map[logstore.TopicPartition][]int64{}, renewed: time.Now()}
+	return &committer{Options: opts, committed: offsets{}, unconfirmed: map[naming.TopicPartition][]int64{}, renewed: time.Now()}
 }
 
 // withTimeToCommit returns a context that ends some time after the signal that ends ctx. A commit that a signal cuts short could
@@ -142,7 +144,7 @@ func (c *committer) advance(ctx context.Context, delivered offsets, prepare func
 }
 
 // offsetOf returns the confirmed commit of a partition.
-func (c *committer) offsetOf(tp logstore.TopicPartition) int64 {
+func (c *committer) offsetOf(tp naming.TopicPartition) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.committed[tp]
@@ -185,7 +187,7 @@ func (c *committer) checkUnchanged(ctx context.Context) error {
 
 func (c *committer) groupOffsets(ctx context.Context) (offsets, error) {
 	now, err := source.CommittedOffsets(ctx, c.Groups, c.Group.Name)
-	if errors.Is(err, logstore.ErrUnknownGroup) {
+	if errors.Is(err, groups.ErrUnknownGroup) {
 		return nil, nil
 	}
 	if err != nil {
@@ -194,7 +196,7 @@ func (c *committer) groupOffsets(ctx context.Context) (offsets, error) {
 	return now, nil
 }
 
-func (c *committer) movedError(tp logstore.TopicPartition, from, to int64) error {
+func (c *committer) movedError(tp naming.TopicPartition, from, to int64) error {
 	return fmt.Errorf("somebody else has moved group %q from offset %d of %s to %d: if two runs have overlapped, check their "+
 		"output, and keep them apart with flock; otherwise run the command again to go on from there", c.Group.Name, from, tp, to)
 }
@@ -202,11 +204,11 @@ func (c *committer) movedError(tp logstore.TopicPartition, from, to int64) error
 // explain says what to do about the error of a commit, which may be nil.
 func (c *committer) explain(err error) error {
 	switch {
-	case errors.Is(err, logstore.ErrOffsetOutOfRange):
+	case errors.Is(err, partition.ErrOffsetOutOfRange):
 		return fmt.Errorf("group %q is beyond the end of a log, as after a restore: %w: move it with klogfs groups --reset-offsets", c.Group.Name, err)
 	case errors.Is(err, source.ErrActiveGroup):
 		return fmt.Errorf("%w, or give another group", err)
-	case errors.Is(err, logstore.ErrReadOnly):
+	case errors.Is(err, partition.ErrReadOnly):
 		return fmt.Errorf("%w: commits need a cluster, a writable mount or a store", err)
 	}
 	return err

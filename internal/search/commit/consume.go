@@ -9,9 +9,9 @@ import (
 
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 )
 
 // BatchBytes is the size of the lines after which a batch ends. Two batches are in memory at a time.
@@ -85,7 +85,7 @@ func (c *consumer) Start(ctx context.Context, starts offsets) error {
 }
 
 // Track implements search.Tracker. Its result moves the group back to the end of a truncated log.
-func (c *consumer) Track(tp logstore.TopicPartition) func(size int, next int64) {
+func (c *consumer) Track(tp naming.TopicPartition) func(size int, next int64) {
 	return func(_ int, end int64) {
 		_ = c.end(c.searching, search.Batch{TopicPartition: tp, Next: end}) // it fails only if the search has ended anyway
 	}

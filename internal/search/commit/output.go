@@ -13,7 +13,7 @@ import (
 
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/timelimit"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 const (
@@ -44,7 +44,7 @@ type output struct {
 	// passedEnd is where the last of those ends in the text.
 	passedEnd int64
 	// delivered has the offsets after the delivered records. In a regular file, they still need a sync.
-	delivered map[logstore.TopicPartition]*int64
+	delivered map[naming.TopicPartition]*int64
 }
 
 // progress says that a partition is delivered up to the offset next once the text is up to the position end.
@@ -62,7 +62,7 @@ func newOutput(ctx context.Context, w io.Writer, file *os.File) (*output, error)
 	}
 	stopped, stop := context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() { time.AfterFunc(signalWait, stop) })
-	o := &output{w: w, file: file, mode: info.Mode(), stopping: ctx, stopped: stopped, delivered: map[logstore.TopicPartition]*int64{}}
+	o := &output{w: w, file: file, mode: info.Mode(), stopping: ctx, stopped: stopped, delivered: map[naming.TopicPartition]*int64{}}
 	_, err = o.unread()
 	return o, err
 }
@@ -87,7 +87,7 @@ func (o *output) unread() (int64, error) {
 }
 
 // Track implements search.Tracker.
-func (o *output) Track(tp logstore.TopicPartition) func(size int, next int64) {
+func (o *output) Track(tp naming.TopicPartition) func(size int, next int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delivered := new(int64(noOffset))
@@ -218,11 +218,11 @@ func (o *output) deliver() error {
 }
 
 // offsets returns the offsets that may be committed, and whether that covers all text so far.
-func (o *output) offsets() (offsets map[logstore.TopicPartition]int64, isAll bool, _ error) {
+func (o *output) offsets() (offsets map[naming.TopicPartition]int64, isAll bool, _ error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	err := o.deliver()
-	offsets = map[logstore.TopicPartition]int64{}
+	offsets = map[naming.TopicPartition]int64{}
 	for tp, next := range o.delivered {
 		if *next != noOffset {
 			offsets[tp] = *next

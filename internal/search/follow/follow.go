@@ -17,9 +17,11 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 )
 
 // Values of Options.From, as in Kafka's protocol.
@@ -35,7 +37,7 @@ type Options struct {
 	Since *int64
 	// Times, if not nil, leaves out the records with other timestamps, and ends Run.
 	Times  *Times
-	Format logstore.Format
+	Format format.Format
 	Out    io.Writer
 	// Report is called with each message for the user.
 	Report func(format string, a ...any)
@@ -46,7 +48,7 @@ type Options struct {
 // Run prints the records of a partition once and in order, until ctx ends or the clock reaches Times.Until.
 // While nothing is mounted on point, it waits, but after Times.Until only for mountGrace.
 // A call that waits for the mount, which may be recovering, doesn't end with ctx.
-func Run(ctx context.Context, point string, tp logstore.TopicPartition, opts Options) error {
+func Run(ctx context.Context, point string, tp naming.TopicPartition, opts Options) error {
 	f := &follower{point: point, tp: tp, Options: opts, span: followSpan}
 	if err := f.begin(ctx); err != nil {
 		return err
@@ -103,7 +105,7 @@ func (f *follower) seekTime(ms int64) error {
 		return err
 	}
 	offset, err := tree.OffsetForTime(f.path(), ms)
-	if errors.Is(err, logstore.ErrNoRecord) {
+	if errors.Is(err, layout.ErrNoRecord) {
 		return nil
 	}
 	// The records of an open transaction may be late enough, too.
@@ -206,7 +208,7 @@ const (
 // mount disappears while it reads.
 type follower struct {
 	point string
-	tp    logstore.TopicPartition
+	tp    naming.TopicPartition
 	Options
 
 	next    int64 // the first offset to print
@@ -297,7 +299,7 @@ var errOutput = errors.New("write to standard output")
 
 // read returns the text of the records from next up to end, and end. If the text is too
 // long, it returns an earlier end.
-func (f *follower) read(end int64, in logstore.Format) ([]byte, int64, error) {
+func (f *follower) read(end int64, in format.Format) ([]byte, int64, error) {
 	for {
 		name := f.rangePath(f.next, end, in)
 		info, err := os.Stat(name)
@@ -314,7 +316,7 @@ func (f *follower) read(end int64, in logstore.Format) ([]byte, int64, error) {
 }
 
 // rangePath returns the path of the file with the records from an offset up to another.
-func (f *follower) rangePath(from, to int64, in logstore.Format) string {
+func (f *follower) rangePath(from, to int64, in format.Format) string {
 	return f.path("offset", fmt.Sprintf("%d..%d%s", from, to, in.Suffix()))
 }
 

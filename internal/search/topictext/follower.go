@@ -8,7 +8,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
 
@@ -20,7 +20,7 @@ type follower struct {
 }
 
 // Follow returns a reader of the records that the topic of a partition gets from now on, also in new partitions.
-func (all *Texts) Follow(ctx context.Context, first source.Partition, f logstore.Format) (source.Follower, error) {
+func (all *Texts) Follow(ctx context.Context, first source.Partition, f format.Format) (source.Follower, error) {
 	t := all.Text(first, f, view.StableFrom(0))
 	if err := t.open(ctx); err != nil {
 		return nil, err

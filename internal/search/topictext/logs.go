@@ -17,9 +17,11 @@ import (
 	"klogfs/internal/source/cutoff"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
-var errDeleted = fmt.Errorf("the topic or its first %w", logstore.ErrDeleted)
+var errDeleted = fmt.Errorf("the topic or its first %w", layout.ErrDeleted)
 
 // log is a partition of a text. A new one is appended, so each keeps its index.
 type log struct {
@@ -123,7 +125,7 @@ func (t *Text) checkLogs() error {
 	for i := range t.logs {
 		l := &t.logs[i]
 		if l.Deleted() {
-			return fmt.Errorf("%s: %w", l.Name(), logstore.ErrDeleted)
+			return fmt.Errorf("%s: %w", l.Name(), layout.ErrDeleted)
 		}
 		if err := l.Truncation.CheckCommits(l.Name(), l.End); err != nil {
 			return err
@@ -179,7 +181,7 @@ func (t *Text) resolveLog(ctx context.Context, l *log) (err error) {
 func (t *Text) hasGrace() bool { return cutoff.HasGrace(t.times, t.all.Grace) }
 
 // ownText returns the bounds and the selection of the partition's own text with the same lines.
-func (t *Text) ownText(ctx context.Context, l *log) (source.Bounds, logstore.Selection, error) {
+func (t *Text) ownText(ctx context.Context, l *log) (source.Bounds, view.Selection, error) {
 	bounds, only := l.Bounds, t.times
 	if !t.hasGrace() {
 		return bounds, only, nil

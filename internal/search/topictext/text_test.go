@@ -15,14 +15,17 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/textfile"
+	"klogfs/logstore/view"
 )
 
 // site is a store with the topic t, and a model of its records.
@@ -59,7 +62,7 @@ func (s *site) must(err error) {
 }
 
 func (s *site) partition(number int) source.Partition {
-	p, err := s.store.Partition(s.t.Context(), logstore.TopicPartition{Topic: "t", Partition: int32(number)})
+	p, err := s.store.Partition(s.t.Context(), naming.TopicPartition{Topic: "t", Partition: int32(number)})
 	s.must(err)
 	return p
 }
@@ -97,7 +100,7 @@ func (s *site) merged() (text []byte) {
 }
 
 func (s *site) text() *Text {
-	return s.texts.Text(s.partition(0), format.Values, logstore.Everything())
+	return s.texts.Text(s.partition(0), format.Values, view.Everything())
 }
 
 func (s *site) open() *Reader {
@@ -439,10 +442,10 @@ func TestLogsChange(t *testing.T) {
 	}{
 		"partition deleted": {func(s *site, _ *Reader) error {
 			return s.store.DeletePartition(s.t.Context(), s.partition(1).TopicPartition())
-		}, logstore.ErrDeleted},
+		}, layout.ErrDeleted},
 		"topic created again": {func(s *site, _ *Reader) error {
 			return errors.Join(s.store.DeleteTopic(s.t.Context(), "t"), s.store.CreateTopic(s.t.Context(), "t", 2, nil))
-		}, logstore.ErrDeleted},
+		}, layout.ErrDeleted},
 		"truncated": {func(_ *site, r *Reader) error { // a store never truncates its logs
 			r.logs[1].Truncation = &partition.Truncation{}
 			r.logs[1].Truncation.Next.Store(&partition.Truncation{End: 5})

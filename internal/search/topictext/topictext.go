@@ -11,7 +11,8 @@ import (
 
 	"klogfs/internal/search"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // ErrTooLarge is returned if finding the size or a position would read more of the logs than a mount allows.
@@ -50,8 +51,8 @@ func New(opts Options) *Texts {
 type Text struct {
 	all    *Texts
 	first  source.Partition
-	format logstore.Format
-	times  logstore.Selection
+	format format.Format
+	times  view.Selection
 	// seen is the result of the last look, or nil.
 	seen atomic.Pointer[look]
 	// numbering is 0 until somebody asks for it.
@@ -78,7 +79,7 @@ type Text struct {
 }
 
 // Text returns a new text of the topic of a partition. It holds no memory for records unless it is open.
-func (all *Texts) Text(first source.Partition, f logstore.Format, times logstore.Selection) *Text {
+func (all *Texts) Text(first source.Partition, f format.Format, times view.Selection) *Text {
 	return &Text{all: all, first: first, format: f, times: times, turn: make(chan struct{}, 1)}
 }
 

@@ -15,10 +15,10 @@ import (
 	"github.com/itchyny/gojq"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/format"
-	"klogfs/logstore/layout"
 )
 
 func TestMain(m *testing.M) {
@@ -32,7 +32,7 @@ func matcher(tb testing.TB, expressions ...string) *Matcher {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return c.Matcher(&format.Formatter{TopicPartition: layout.TopicPartition{Topic: "t", Partition: 3}})
+	return c.Matcher(&format.Formatter{TopicPartition: naming.TopicPartition{Topic: "t", Partition: 3}})
 }
 
 func TestInput(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 const (
@@ -58,7 +59,7 @@ func (r *rig) open(opts logstore.Options) {
 
 func (r *rig) put(key, value string) {
 	store, _ := r.set.Writer().Opened()
-	record := logstore.ProducerRecord{Timestamp: -1, Key: []byte(key)}
+	record := format.ProducerRecord{Timestamp: -1, Key: []byte(key)}
 	if value != "" {
 		record.Value = []byte(value)
 	}

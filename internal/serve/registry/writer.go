@@ -11,11 +11,14 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
 )
 
 // writer has what the requests that write share.
@@ -70,12 +73,12 @@ func (r *request) store(subject schema.Version, changes ...catalog.Change) error
 	if err != nil {
 		return err
 	}
-	records := make([]logstore.ProducerRecord, len(changes))
+	records := make([]format.ProducerRecord, len(changes))
 	for i, change := range changes {
-		records[i] = logstore.ProducerRecord{Timestamp: -1, Key: change.Key, Value: change.Value}
+		records[i] = format.ProducerRecord{Timestamp: -1, Key: change.Key, Value: change.Value}
 	}
 	_, err = p.AppendAt(r.at.next, records...)
-	if errors.Is(err, logstore.ErrTooLarge) {
+	if errors.Is(err, produce.ErrTooLarge) {
 		return refuse(codeTooLarge, "the schema is too large: %v: raise max.message.bytes of the topic %s", err, t.name)
 	}
 	if err != nil {
@@ -138,7 +141,7 @@ func retireLostIDs(p *logstore.Partition, known contents) error {
 	lost := p.Files().Lost()
 	highest := min(int64(known.Catalog.HighestID())+lost.To-lost.From, math.MaxInt32)
 	retire := catalog.Retire(int32(highest), "")
-	_, err := p.AppendAt(lost.From, logstore.ProducerRecord{Timestamp: -1, Key: retire.Key, Value: retire.Value})
+	_, err := p.AppendAt(lost.From, format.ProducerRecord{Timestamp: -1, Key: retire.Key, Value: retire.Value})
 	if err != nil && !errors.Is(err, partition.ErrEndMoved) { // an earlier call has done it
 		return err
 	}
@@ -146,7 +149,7 @@ func retireLostIDs(p *logstore.Partition, known contents) error {
 }
 
 func (t *topic) partition() (*logstore.Partition, error) {
-	return t.source.Writer().FindPartition(logstore.TopicPartition{Topic: t.name})
+	return t.source.Writer().FindPartition(naming.TopicPartition{Topic: t.name})
 }
 
 // saveHighestID lets the catalog's highest ID outlive the topic, before a client learns it.

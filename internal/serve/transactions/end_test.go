@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
 
@@ -36,7 +36,7 @@ func TestEndRaisesTheEpoch(t *testing.T) {
 		s = s.kill()
 	}
 	s.check("p\n", 0)
-	if err := s.Add(first, []logstore.TopicPartition{a}); !errors.Is(err, ErrFenced) {
+	if err := s.Add(first, []naming.TopicPartition{a}); !errors.Is(err, ErrFenced) {
 		t.Errorf("a late request of the first transaction: %v", err)
 	}
 	entries, err := teststore.Partition(t, s.store, "a-0").Files().ActiveProducers(t.Context())
@@ -51,7 +51,7 @@ func TestEndRaisesTheEpoch(t *testing.T) {
 		s.checkEnd(first, true, Producer{}, ErrFenced)
 		s = s.kill()
 	}
-	s.must(s.Add(third, []logstore.TopicPartition{a}))
+	s.must(s.Add(third, []naming.TopicPartition{a}))
 	s.checkEnd(second, false, Producer{}, ErrFenced) // it must not end the next transaction
 	s.checkEnd(third, true, following(third), nil)
 	_, err = s.Init(third, 1000) // it has given up on the answer
@@ -100,7 +100,7 @@ func TestEpochsRunOutAtTheEnd(t *testing.T) {
 			s.check(test.want, 0)
 			s.checkEnd(last, test.commit, next, nil)
 			s.checkEnd(Producer{"p", last.ID, math.MaxInt16}, false, Producer{}, ErrUnknownProducer)
-			s.must(s.Add(next, []logstore.TopicPartition{a}))
+			s.must(s.Add(next, []naming.TopicPartition{a}))
 			s.checkEnd(last, test.commit, Producer{}, ErrUnknownProducer)
 			s.checkEnd(next, true, following(next), nil)
 		})

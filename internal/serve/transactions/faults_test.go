@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
@@ -125,12 +125,12 @@ func TestProducerOfOldRecordsIsRemembered(t *testing.T) {
 
 // TestCommitPastLostRecords lets a power failure take input that a committed transaction has read, and that transaction's markers.
 func TestCommitPastLostRecords(t *testing.T) {
-	s, input := open(t, t.TempDir(), config.Server{config.OffsetsPartitions: "1"}), logstore.TopicPartition{Topic: "input"}
+	s, input := open(t, t.TempDir(), config.Server{config.OffsetsPartitions: "1"}), naming.TopicPartition{Topic: "input"}
 	teststore.Produce(t, teststore.NewTopic(t, s.store, "input", nil), "1", "2")
 	p, offsets := s.begin("p"), s.store.GroupCoordinator()
 	tp, err := offsets.PartitionOf("g")
-	s.must(err, s.Add(p, []logstore.TopicPartition{tp}))
-	s.must(offsets.RecordInTransaction(p.ID, p.Epoch, "g", map[logstore.TopicPartition]groups.Committed{input: {Offset: 2}}))
+	s.must(err, s.Add(p, []naming.TopicPartition{tp}))
+	s.must(offsets.RecordInTransaction(p.ID, p.Epoch, "g", map[naming.TopicPartition]groups.Committed{input: {Offset: 2}}))
 	s.must(s.byID["p"].decide(coordinator.PrepareCommit, p.Epoch))
 	s.halt()
 	s.must(os.Remove(filepath.Join(s.dir, layout.CleanShutdownFile)), os.Remove(filepath.Join(s.dir, layout.RecoveryPointFile)),
@@ -143,7 +143,7 @@ func TestCommitPastLostRecords(t *testing.T) {
 func TestUnknownTransactionIsAborted(t *testing.T) {
 	s := open(t, t.TempDir(), config.Server{})
 	s.begin("p")
-	s.must(s.store.DeleteTopic(layout.TransactionsTopic))
+	s.must(s.store.DeleteTopic(naming.TransactionsTopic))
 	s = s.kill()
 	s.check("", 1)
 	s.halt()
@@ -156,7 +156,7 @@ func TestUnknownTransactionIsAborted(t *testing.T) {
 func TestUnreadableStatesSpareOthers(t *testing.T) {
 	s := open(t, t.TempDir(), config.Server{})
 	p, q := s.begin("p"), s.begin("q")
-	name := filepath.Join(s.dir, firstLog(fmt.Sprint(layout.TransactionsTopic, "-", s.byID["q"].home)))
+	name := filepath.Join(s.dir, firstLog(fmt.Sprint(naming.TransactionsTopic, "-", s.byID["q"].home)))
 	s.halt()
 	s.must(os.Rename(name, name+".away"), os.Symlink(name, name))
 	s = open(t, s.dir, s.config)

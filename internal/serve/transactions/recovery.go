@@ -8,8 +8,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txnstate"
 )
@@ -19,7 +19,7 @@ func (c *Coordinator) recover() {
 	c.ids.read(c.store.LogDirs(), c.log)
 	logs := c.store.Partitions()
 	for _, p := range logs {
-		if p.TopicPartition().Topic == layout.TransactionsTopic {
+		if p.TopicPartition().Topic == naming.TransactionsTopic {
 			c.load(p.Files())
 		}
 	}
@@ -80,7 +80,7 @@ func (c *Coordinator) checkReadable(id string) error {
 	if len(c.unreadable) == 0 {
 		return nil
 	}
-	topic, err := c.store.Topic(layout.TransactionsTopic)
+	topic, err := c.store.Topic(naming.TransactionsTopic)
 	if err != nil {
 		return nil //nolint:nilerr // somebody has deleted the topic, and so all states
 	}

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 )
 
@@ -68,7 +68,7 @@ func (t *transaction) init(p Producer, timeout int32) (err error) {
 }
 
 // Add adds partitions to a producer's transaction, and begins it if necessary.
-func (c *Coordinator) Add(p Producer, partitions []logstore.TopicPartition) error {
+func (c *Coordinator) Add(p Producer, partitions []naming.TopicPartition) error {
 	t, err := c.lock(p.TransactionalID, false)
 	if err != nil {
 		return err
@@ -105,13 +105,13 @@ func (c *Coordinator) Add(p Producer, partitions []logstore.TopicPartition) erro
 	return err
 }
 
-func (t *transaction) hasAll(partitions []logstore.TopicPartition) bool {
-	return !slices.ContainsFunc(partitions, func(tp logstore.TopicPartition) bool { return !t.partitions[tp] })
+func (t *transaction) hasAll(partitions []naming.TopicPartition) bool {
+	return !slices.ContainsFunc(partitions, func(tp naming.TopicPartition) bool { return !t.partitions[tp] })
 }
 
 // Within calls write if a partition is in a producer's open transaction. That doesn't end meanwhile. A batch after its
 // marker would begin a transaction that nobody ends, and readers of committed records would wait there forever.
-func (c *Coordinator) Within(p Producer, tp logstore.TopicPartition, write func() error) error {
+func (c *Coordinator) Within(p Producer, tp naming.TopicPartition, write func() error) error {
 	t, err := c.find(p.TransactionalID, false)
 	if err != nil {
 		return err

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
-	"klogfs/logstore/layout"
+	"klogfs/logstore/format"
 )
 
 // write appends a new state to __transaction_state, without a sync. With an error, the transaction is unchanged.
@@ -38,13 +39,13 @@ func (t *transaction) setState(s coordinator.TransactionState) {
 	t.count(-1)
 	defer t.count(1)
 	t.durable = false
-	t.state, t.partitions = s, map[logstore.TopicPartition]bool{}
+	t.state, t.partitions = s, map[naming.TopicPartition]bool{}
 	if t.shown.Store(&s); s.Status != coordinator.Ongoing && !t.isDecided() {
 		return // a broker may list those of the last transaction
 	}
 	for _, topic := range s.Topics {
 		for _, number := range topic.Partitions {
-			t.partitions[logstore.TopicPartition{Topic: topic.Topic, Partition: number}] = true
+			t.partitions[naming.TopicPartition{Topic: topic.Topic, Partition: number}] = true
 		}
 	}
 }
@@ -58,7 +59,7 @@ func (t *transaction) count(sign int64) {
 }
 
 // byTopic returns partitions as a state lists them.
-func byTopic(partitions map[logstore.TopicPartition]bool) (topics []coordinator.TransactionTopic) {
+func byTopic(partitions map[naming.TopicPartition]bool) (topics []coordinator.TransactionTopic) {
 	numbers := map[string][]int32{}
 	for tp := range partitions {
 		numbers[tp.Topic] = append(numbers[tp.Topic], tp.Partition)
@@ -73,7 +74,7 @@ func byTopic(partitions map[logstore.TopicPartition]bool) (topics []coordinator.
 func (t *transaction) append(value []byte) error {
 	p, err := t.stateLog()
 	if err == nil {
-		_, err = p.Append(logstore.ProducerRecord{Key: coordinator.TransactionalIDKey(t.id), Value: value})
+		_, err = p.Append(format.ProducerRecord{Key: coordinator.TransactionalIDKey(t.id), Value: value})
 	}
 	return err
 }
@@ -89,8 +90,8 @@ func (t *transaction) syncState() error {
 // stateLog returns the partition for the records of the transaction. They stay in one partition even if the topic grows,
 // because only there is their order known. The first call creates the topic.
 func (t *transaction) stateLog() (*logstore.Partition, error) {
-	const name = layout.TransactionsTopic
-	if p, err := t.c.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home}); err == nil {
+	const name = naming.TransactionsTopic
+	if p, err := t.c.store.FindPartition(naming.TopicPartition{Topic: name, Partition: t.home}); err == nil {
 		return p, nil
 	}
 	err := t.c.store.CreateTopic(name, int32(t.c.config.Number(config.TransactionsPartitions)), map[string]string{
@@ -105,5 +106,5 @@ func (t *transaction) stateLog() (*logstore.Partition, error) {
 		return nil, err
 	}
 	t.home = coordinator.PartitionFor(t.id, int32(len(topic.Partitions)))
-	return t.c.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home})
+	return t.c.store.FindPartition(naming.TopicPartition{Topic: name, Partition: t.home})
 }

@@ -17,6 +17,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -36,13 +37,13 @@ type transaction struct {
 	mu sync.RWMutex
 	// state is that of the newest record. Its producer ID is −1 before the first one.
 	state      coordinator.TransactionState
-	partitions map[logstore.TopicPartition]bool
+	partitions map[naming.TopicPartition]bool
 	// durable is set if the transaction is open, and its state is known to be synced.
 	durable bool
 	// home is the partition of __transaction_state with its records, or −1.
 	home int32
 	// unmarked has the partitions that still need the marker of a decided transaction.
-	unmarked []logstore.TopicPartition
+	unmarked []naming.TopicPartition
 	// previous may still call Init, although the epoch has moved on: no other producer has taken its place.
 	previous  Producer
 	forgotten bool
@@ -107,7 +108,7 @@ func (t *transaction) due() time.Time {
 
 // keepsIdleIDs reports whether the store is a copy that has only been read. All IDs of an old backup are idle.
 func (c *Coordinator) keepsIdleIDs() bool {
-	topic, err := c.store.Topic(layout.TransactionsTopic)
+	topic, err := c.store.Topic(naming.TransactionsTopic)
 	return err == nil && topic.CleanupWaits
 }
 
@@ -201,7 +202,7 @@ func (t *transaction) writeMarkers() error {
 		kind = batch.ControlCommit
 	}
 	var failed error
-	t.unmarked = slices.DeleteFunc(t.unmarked, func(tp logstore.TopicPartition) bool {
+	t.unmarked = slices.DeleteFunc(t.unmarked, func(tp naming.TopicPartition) bool {
 		err := t.c.withLog(tp, func(log *partition.Log) error { return log.EndTransaction(t.state.ProducerID, t.state.Epoch, kind) })
 		failed = cmp.Or(failed, err)
 		return err == nil
@@ -234,12 +235,12 @@ func (t *transaction) syncPartitions() error {
 }
 
 // withLog calls a function with the log of a partition. As in Kafka, a transaction goes on without one that was deleted.
-func (c *Coordinator) withLog(tp logstore.TopicPartition, use func(*partition.Log) error) error {
+func (c *Coordinator) withLog(tp naming.TopicPartition, use func(*partition.Log) error) error {
 	p, err := c.store.FindPartition(tp)
 	if err == nil {
 		err = use(p.Files())
 	}
-	if errors.Is(err, logstore.ErrUnknownTopic) || errors.Is(err, logstore.ErrDeleted) {
+	if errors.Is(err, logstore.ErrUnknownTopic) || errors.Is(err, layout.ErrDeleted) {
 		return nil
 	}
 	return err

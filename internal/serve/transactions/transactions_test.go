@@ -10,13 +10,16 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 	"klogfs/logstore/txnstate"
 )
 
@@ -31,13 +34,13 @@ type site struct {
 	disk *faultyDisk
 }
 
-var a, b = logstore.TopicPartition{Topic: "a"}, logstore.TopicPartition{Topic: "b"}
+var a, b = naming.TopicPartition{Topic: "a"}, naming.TopicPartition{Topic: "b"}
 
 func open(t *testing.T, dir string, server config.Server) site {
 	t.Helper()
 	server[config.TransactionsPartitions] = "2"
 	faulty, log := new(faultyDisk), new(fixture.Buffer)
-	store, err := logstore.Open([]string{dir}, logstore.Options{Config: server, Disk: faulty, Isolation: logstore.ReadCommitted, ByHand: true})
+	store, err := logstore.Open([]string{dir}, logstore.Options{Config: server, Disk: faulty, Isolation: txn.ReadCommitted, ByHand: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,8 +82,8 @@ func (s site) kill() site {
 func (s site) begin(name string) Producer {
 	s.t.Helper()
 	p, err := s.Init(Producer{name, -1, -1}, 600_000)
-	s.must(err, s.Add(p, []logstore.TopicPartition{a, b}))
-	for _, tp := range []logstore.TopicPartition{a, b} {
+	s.must(err, s.Add(p, []naming.TopicPartition{a, b}))
+	for _, tp := range []naming.TopicPartition{a, b} {
 		s.must(s.Within(p, tp, func() error {
 			opts := batch.BuilderOptions{Producer: &batch.Producer{ID: p.ID, Epoch: p.Epoch}, Transactional: true}
 			_, err := teststore.Partition(s.t, s.store, tp.String()).AppendBatch(testbatch.New(s.t, opts, testbatch.Keyed(time.Now().UnixMilli(), name)))
@@ -93,9 +96,9 @@ func (s site) begin(name string) Producer {
 // check checks the committed values of both topics, and how many transactions are open in each.
 func (s site) check(want string, open int) {
 	s.t.Helper()
-	for _, tp := range []logstore.TopicPartition{a, b} {
+	for _, tp := range []naming.TopicPartition{a, b} {
 		p := teststore.Partition(s.t, s.store, tp.String())
-		if got := teststore.Text(s.t, p, logstore.FormatValues); got != want || len(p.Files().Txns.Open()) != open {
+		if got := teststore.Text(s.t, p, format.Values); got != want || len(p.Files().Txns.Open()) != open {
 			s.t.Errorf("%s has %q and the open transactions %v, want %q and %d", tp, got, p.Files().Txns.Open(), want, open)
 		}
 	}
@@ -107,7 +110,7 @@ func TestStartWritesMissingMarkers(t *testing.T) {
 		p := s.begin("p")
 		txn := s.byID["p"]
 		s.must(txn.decide(status, p.Epoch))
-		txn.unmarked = []logstore.TopicPartition{a}
+		txn.unmarked = []naming.TopicPartition{a}
 		s.must(txn.writeMarkers())
 		s = s.kill()
 		s.check(want, 0)
@@ -121,7 +124,7 @@ func TestStartWritesMissingMarkers(t *testing.T) {
 func TestOpenTransactionOutlivesTheProcess(t *testing.T) {
 	s := open(t, t.TempDir(), config.Server{})
 	p := s.begin("p")
-	s.must(s.store.GrowTopic(layout.TransactionsTopic, 7))
+	s.must(s.store.GrowTopic(naming.TransactionsTopic, 7))
 	s = s.kill().kill()
 	s.check("", 1)
 	s.must(s.End(p, true))
@@ -207,10 +210,10 @@ func TestMemoryIsLimited(t *testing.T) {
 	p := s.begin("p")
 	s.bytes.Add(mostBytes - s.bytes.Load())
 	_, err := s.Init(Producer{"q", -1, -1}, 1000)
-	if added := s.Add(p, []logstore.TopicPartition{{Topic: "c"}}); !errors.Is(err, ErrTooMany) || !errors.Is(added, ErrTooMany) {
+	if added := s.Add(p, []naming.TopicPartition{{Topic: "c"}}); !errors.Is(err, ErrTooMany) || !errors.Is(added, ErrTooMany) {
 		t.Errorf("a new ID: %v; a new partition: %v", err, added)
 	}
-	s.must(s.End(p, true), s.Add(p, []logstore.TopicPartition{a, b}))
+	s.must(s.End(p, true), s.Add(p, []naming.TopicPartition{a, b}))
 }
 
 func TestProducerIDsAreNew(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
-	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )
 
@@ -125,7 +125,7 @@ type Monitor struct {
 	// Logs fills in what the store knows, without commits. It returns the time at which it has read the ends of the logs.
 	Logs func(context.Context, *Sample) time.Time
 	// Commits returns the offsets of all groups. After an error, it may return some of them.
-	Commits func(context.Context) (map[string]map[logstore.TopicPartition]int64, error)
+	Commits func(context.Context) (map[string]map[naming.TopicPartition]int64, error)
 
 	reading timelimit.Task
 	commits atomic.Pointer[allCommits] // nil until they were read
@@ -133,7 +133,7 @@ type Monitor struct {
 
 // allCommits has the commits for each partition, sorted by group.
 type allCommits struct {
-	of   map[logstore.TopicPartition][]Commit
+	of   map[naming.TopicPartition][]Commit
 	err  error
 	read time.Time
 }
@@ -183,8 +183,8 @@ func (m *Monitor) updateCommits() {
 	m.commits.Store(&allCommits{byPartition(byGroup), err, time.Now()})
 }
 
-func byPartition(byGroup map[string]map[logstore.TopicPartition]int64) map[logstore.TopicPartition][]Commit {
-	all := map[logstore.TopicPartition][]Commit{}
+func byPartition(byGroup map[string]map[naming.TopicPartition]int64) map[naming.TopicPartition][]Commit {
+	all := map[naming.TopicPartition][]Commit{}
 	for group, offsets := range byGroup {
 		for tp, offset := range offsets {
 			all[tp] = append(all[tp], Commit{Group: group, Offset: offset})
@@ -203,6 +203,6 @@ func (c *allCommits) addTo(s *Sample) {
 	}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
-		p.Commits = c.of[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}]
+		p.Commits = c.of[naming.TopicPartition{Topic: p.Topic, Partition: p.Number}]
 	}
 }

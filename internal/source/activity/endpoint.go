@@ -3,7 +3,7 @@ package activity
 import (
 	"time"
 
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 // Endpoint is the state of klogfs serve.
@@ -46,7 +46,7 @@ func (s *Served) AddTo(sample *Sample) {
 	sample.Kind, sample.Endpoint = Serve, &s.Endpoint
 	for i := range sample.Partitions {
 		p := &sample.Partitions[i]
-		name := logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}.String()
+		name := naming.TopicPartition{Topic: p.Topic, Partition: p.Number}.String()
 		p.ReadRecords, p.ReadBytes, p.CorruptBatches = s.Fetched[name].Records, s.Fetched[name].Bytes, s.Damaged[name]
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
 )
 
 // oneGroup returns the monitor of a single partition, and a group whose offset a function returns.
@@ -18,8 +18,8 @@ func oneGroup(committed func() int64) *Monitor {
 			s.Partitions = []Partition{{Topic: "t"}}
 			return time.Now()
 		},
-		Commits: func(context.Context) (map[string]map[logstore.TopicPartition]int64, error) {
-			return map[string]map[logstore.TopicPartition]int64{"g": {{Topic: "t"}: committed()}}, nil
+		Commits: func(context.Context) (map[string]map[naming.TopicPartition]int64, error) {
+			return map[string]map[naming.TopicPartition]int64{"g": {{Topic: "t"}: committed()}}, nil
 		},
 	}
 }

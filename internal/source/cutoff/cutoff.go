@@ -9,7 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/view"
 )
@@ -35,7 +35,7 @@ func Find(ctx context.Context, log source.State, ms int64) (Point, error) {
 	switch {
 	case err == nil:
 		log.End = min(offset, log.End)
-	case !errors.Is(err, logstore.ErrNoRecord):
+	case !errors.Is(err, layout.ErrNoRecord):
 		return Point{}, err
 	}
 	start, err := log.LogStartOffset(ctx)
@@ -46,20 +46,20 @@ func Find(ctx context.Context, log source.State, ms int64) (Point, error) {
 }
 
 // HasGrace reports whether Narrow can end a selection early. grace may be nil.
-func HasGrace(only logstore.Selection, grace *time.Duration) bool {
+func HasGrace(only view.Selection, grace *time.Duration) bool {
 	return grace != nil && only.Before < math.MaxInt64-grace.Milliseconds()
 }
 
 // Narrow ends a selection at the log's first record that is at least grace after Before, as cat --grace does. The selection stays as
 // it is if the log has no such record yet, or if damage may hide it.
-func Narrow(ctx context.Context, log source.State, only logstore.Selection, grace time.Duration) (logstore.Selection, error) {
+func Narrow(ctx context.Context, log source.State, only view.Selection, grace time.Duration) (view.Selection, error) {
 	horizon := only.Before + grace.Milliseconds()
 	from, err := log.OffsetForTime(ctx, horizon)
 	var end Point
 	if err == nil { // the offset may be that of a transaction's marker, which has the broker's time
 		end, err = scan(ctx, log, from, func(timestamp int64) bool { return timestamp >= horizon })
 	}
-	if errors.Is(err, logstore.ErrNoRecord) || errors.Is(err, partition.ErrEndFell) || batch.IsCorruption(err) {
+	if errors.Is(err, layout.ErrNoRecord) || errors.Is(err, partition.ErrEndFell) || batch.IsCorruption(err) {
 		return only, nil
 	}
 	if err == nil && end.Offset < log.End {

@@ -7,16 +7,20 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 // blindReader finds no record for any time, like a broker after the newest record of its first segment was deleted.
 type blindReader struct{ source.Reader }
 
 func (blindReader) OffsetForTime(context.Context, int64) (int64, error) {
-	return 0, logstore.ErrNoRecord
+	return 0, layout.ErrNoRecord
 }
 
 // TestFind checks that no record at or after the time is below the result, also if timestamps aren't in order.
@@ -46,7 +50,7 @@ func TestNarrow(t *testing.T) {
 	log := logWith(t, 900, 100, 200, 400, 300, 500)
 	marked := log
 	marked.Reader = markedReader{log.Reader}
-	only := logstore.Everything()
+	only := view.Everything()
 	only.Before = 200
 	for grace, want := range map[int]int64{0: 2, 1: 3, 200: 3, 201: 5, 301: only.To} {
 		for name, state := range map[string]source.State{"records": log, "marker": marked} {
@@ -64,7 +68,7 @@ type undatedReader struct {
 	offset int64
 }
 
-func (r undatedReader) Read(ctx context.Context, only logstore.Selection, size int) (source.Part, error) {
+func (r undatedReader) Read(ctx context.Context, only view.Selection, size int) (source.Part, error) {
 	part, err := r.Reader.Read(ctx, only, size)
 	batches := part.Batches
 	part.Batches = func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
@@ -106,10 +110,10 @@ func logWith(t *testing.T, timestamps ...int64) source.State {
 	must(err)
 	t.Cleanup(func() { must(s.Close()) })
 	must(s.CreateTopic(t.Context(), "t", 1, map[string]string{"retention.ms": "-1"}))
-	p, err := s.Store.Partition(logstore.TopicPartition{Topic: "t"})
+	p, err := s.Store.Partition(naming.TopicPartition{Topic: "t"})
 	must(err)
 	for _, ms := range timestamps {
-		_, err = p.Append(logstore.ProducerRecord{Timestamp: ms})
+		_, err = p.Append(format.ProducerRecord{Timestamp: ms})
 		must(err)
 	}
 	_, err = p.DeleteRecords(1)

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // Readers returns how many parts of a cluster are read at a time. Most of them wait for the network.
@@ -31,7 +32,7 @@ type Catalog struct {
 }
 
 type logKey struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	topicID string
 }
 
@@ -51,7 +52,7 @@ func (c *Catalog) Names(list func() ([]string, error)) (_ []string, err error) {
 		c.listed = time.Now()
 	}
 	names := slices.DeleteFunc(slices.Concat(c.all, c.topics), func(name string) bool {
-		return logstore.ValidateTopic(name) != nil || !c.topics.Has(name)
+		return layout.ValidateTopic(name) != nil || !c.topics.Has(name)
 	})
 	slices.Sort(names)
 	return slices.Compact(names), nil
@@ -59,7 +60,7 @@ func (c *Catalog) Names(list func() ([]string, error)) (_ []string, err error) {
 
 // State returns the state of a partition with an end. Nobody may be reading it.
 func (c *Catalog) State(topic string, end tree.End, f Fetcher) source.State {
-	key := logKey{logstore.TopicPartition{Topic: topic, Partition: end.Partition}, end.TopicID}
+	key := logKey{naming.TopicPartition{Topic: topic, Partition: end.Partition}, end.TopicID}
 	log := c.logs[key]
 	if log == nil {
 		log = &fetchedLog{logKey: key, budget: c.budget, truncation: &partition.Truncation{}}
@@ -135,13 +136,13 @@ func (l *fetchedLog) OpenTransactions(ctx context.Context, of source.State, _ in
 }
 
 // Read implements source.Reader. It refuses batches of another log than the watcher knows, which would be read twice.
-func (l *fetchedLog) Read(ctx context.Context, only logstore.Selection, size int) (source.Part, error) {
+func (l *fetchedLog) Read(ctx context.Context, only view.Selection, size int) (source.Part, error) {
 	header, batches, err := l.Fetch(ctx, only.From, size)
 	switch {
 	case err != nil:
 		return source.Part{}, err
 	case header.TopicID != layout.ParseUUID(l.topicID):
-		return source.Part{}, fmt.Errorf("%s: %w", l.TopicPartition, logstore.ErrDeleted)
+		return source.Part{}, fmt.Errorf("%s: %w", l.TopicPartition, layout.ErrDeleted)
 	case header.Truncations != int64(l.truncations):
 		return source.Part{}, fmt.Errorf("the rest of %s is %w: an unclean election has truncated it", l.TopicPartition, source.ErrUnavailable)
 	}

@@ -7,8 +7,8 @@ import (
 
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 // fixedFetcher answers each fetch with a header.
@@ -29,10 +29,10 @@ func TestFetchFromChangedLog(t *testing.T) {
 	for header, want := range map[tree.FetchHeader]error{
 		{TopicID: id, Truncations: 1}:          nil,
 		{TopicID: id, Truncations: 2}:          source.ErrUnavailable,
-		{TopicID: [16]byte{1}, Truncations: 1}: logstore.ErrDeleted,
+		{TopicID: [16]byte{1}, Truncations: 1}: layout.ErrDeleted,
 	} {
 		c := NewCatalog(nil, nil)
-		if _, err := c.State("t", end, fixedFetcher{header: header}).Read(t.Context(), logstore.Everything(), 1); !errors.Is(err, want) {
+		if _, err := c.State("t", end, fixedFetcher{header: header}).Read(t.Context(), view.Everything(), 1); !errors.Is(err, want) {
 			t.Errorf("%+v: got %v, want %v", header, err, want)
 		}
 	}

@@ -13,8 +13,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // A search gives up after mostReads reads, or mostBytes bytes. Only markers and aborted records make it read on.
@@ -96,7 +97,7 @@ func (s *search) result(err error) (timestamp int64, _ error) {
 	case err != nil && !errors.Is(err, partition.ErrEndFell):
 		return 0, err
 	case !s.isFound:
-		return 0, logstore.ErrNoRecord
+		return 0, layout.ErrNoRecord
 	case s.timestamp < 0:
 		return 0, fmt.Errorf("%s: the record at offset %d has no timestamp", s.log.TopicPartition, s.offset)
 	}
@@ -107,7 +108,7 @@ var errTooFar = errors.New("too many markers or aborted records come before the 
 
 // scan notes the first record between two offsets, or else the last one.
 func (s *search) scan(ctx context.Context, from, to int64, wantsFirst bool) error {
-	only := logstore.Everything()
+	only := view.Everything()
 	only.From, only.To = from, to
 	for only.From < to && (!wantsFirst || !s.isFound) {
 		if s.reads == mostReads || s.bytes > mostBytes {
@@ -127,7 +128,7 @@ func (s *search) scan(ctx context.Context, from, to int64, wantsFirst bool) erro
 	return nil
 }
 
-func (s *search) scanPart(ctx context.Context, part source.Part, only logstore.Selection, wantsFirst bool) error {
+func (s *search) scanPart(ctx context.Context, part source.Part, only view.Selection, wantsFirst bool) error {
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
 	for records, err := range part.Batches(d) {

@@ -7,9 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/glance"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // Age describes the records that a group hasn't read. Without one, the timestamp is null, and the age is 0. Both are null if
@@ -41,7 +42,7 @@ func AddAges(ctx context.Context, s source.Source, rows []*Row) error {
 	if err != nil {
 		return err
 	}
-	logs := map[logstore.TopicPartition]*source.State{}
+	logs := map[naming.TopicPartition]*source.State{}
 	for i, log := range all {
 		logs[log.TopicPartition] = &all[i]
 	}
@@ -92,7 +93,7 @@ func (row *Row) findAge(ctx context.Context, log source.State, offset int64) err
 		return openErr
 	case err == nil:
 		row.setOldest(ms)
-	case !errors.Is(err, logstore.ErrNoRecord):
+	case !errors.Is(err, layout.ErrNoRecord):
 		return err
 	case row.WaitingOffsets > 0 && open.Since != nil:
 		row.setOldest(*open.Since)

@@ -8,8 +8,8 @@ package grouplag
 import (
 	"slices"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
 
@@ -35,10 +35,10 @@ type Row struct {
 // Rows returns a row for each partition that has a commit or a member, or is among others, sorted. In the others, a group
 // without a commit begins at the log start offset.
 func Rows(
-	group string, commits map[logstore.TopicPartition]groups.Committed, members map[logstore.TopicPartition]source.Member,
-	others []logstore.TopicPartition,
+	group string, commits map[naming.TopicPartition]groups.Committed, members map[naming.TopicPartition]source.Member,
+	others []naming.TopicPartition,
 ) []*Row {
-	isOther := map[logstore.TopicPartition]bool{}
+	isOther := map[naming.TopicPartition]bool{}
 	for _, tp := range slices.Concat(source.SortedPartitions(commits), source.SortedPartitions(members)) {
 		isOther[tp] = false
 	}
@@ -66,8 +66,8 @@ func Rows(
 }
 
 // TopicPartition returns the row's partition.
-func (row *Row) TopicPartition() logstore.TopicPartition {
-	return logstore.TopicPartition{Topic: row.Topic, Partition: row.Partition}
+func (row *Row) TopicPartition() naming.TopicPartition {
+	return naming.TopicPartition{Topic: row.Topic, Partition: row.Partition}
 }
 
 // SetEnd sets the log end offset, which may be nil, and the lag.

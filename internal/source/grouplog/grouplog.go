@@ -12,8 +12,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
+	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )
@@ -23,13 +24,13 @@ const originHeader = "klogfs.directory.id"
 
 // Partitions returns the number of partitions of __consumer_offsets, which is 0 if the topic doesn't exist.
 func Partitions(store *logstore.Store) int32 {
-	topic, _ := store.Topic(layout.GroupsTopic)
+	topic, _ := store.Topic(naming.GroupsTopic)
 	return int32(len(topic.Partitions))
 }
 
 // Log returns a partition of __consumer_offsets.
 func Log(store *logstore.Store, number int32) (*partition.Log, error) {
-	p, err := store.FindPartition(logstore.TopicPartition{Topic: layout.GroupsTopic, Partition: number})
+	p, err := store.FindPartition(naming.TopicPartition{Topic: naming.GroupsTopic, Partition: number})
 	if err != nil {
 		return nil, err
 	}
@@ -72,11 +73,11 @@ func Tombstones(keys [][]byte) []coordinator.Record {
 // MayHaveCommits returns false if a group surely has no commits, not even in an open transaction. Only then may its last
 // record get a tombstone: a broker that reads one drops the group, and no longer finds its commits.
 func MayHaveCommits(store *logstore.Store, group string) bool {
-	groups := store.GroupCoordinator()
-	pending, err := groups.Pending(group) // first, because a transaction may end in between
+	offsets := store.GroupCoordinator()
+	pending, err := offsets.Pending(group) // first, because a transaction may end in between
 	if err != nil || len(pending) > 0 {
 		return true
 	}
-	_, err = groups.AsCommitted(group)
-	return !errors.Is(err, logstore.ErrUnknownGroup)
+	_, err = offsets.AsCommitted(group)
+	return !errors.Is(err, groups.ErrUnknownGroup)
 }

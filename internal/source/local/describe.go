@@ -9,6 +9,7 @@ import (
 
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
@@ -148,7 +149,7 @@ func samplePartition(p *logstore.Partition) activity.Partition {
 	return s
 }
 
-func (s *Store) allCommits(ctx context.Context) (map[string]map[logstore.TopicPartition]int64, error) {
+func (s *Store) allCommits(ctx context.Context) (map[string]map[naming.TopicPartition]int64, error) {
 	if err := s.AwaitGroups(ctx); err != nil {
 		return nil, err
 	}
@@ -159,14 +160,14 @@ func addMirror(s *activity.Sample, mirror *status.Status) {
 	s.Kind, s.Mirror = activity.Mirror, &mirror.Summary
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
-		if copied, ok := mirror.Partitions[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}.String()]; ok {
+		if copied, ok := mirror.Partitions[naming.TopicPartition{Topic: p.Topic, Partition: p.Number}.String()]; ok {
 			p.Mirror = &copied
 		}
 	}
 }
 
 // Newest implements source.Sampler.
-func (s *Store) Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error) {
+func (s *Store) Newest(ctx context.Context, tp naming.TopicPartition) ([]activity.Record, error) {
 	p, err := s.Partition(ctx, tp)
 	if err != nil {
 		return nil, err

@@ -4,44 +4,43 @@ package local
 import (
 	"context"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
-	"klogfs/logstore/layout"
 )
 
 func (s *Store) Groups(context.Context) ([]string, error) {
-	if err := s.Can.CheckComplete(layout.GroupsTopic); err != nil {
+	if err := s.Can.CheckComplete(naming.GroupsTopic); err != nil {
 		return nil, err
 	}
 	return s.Store.Groups()
 }
 
-func (s *Store) Group(_ context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
-	if err := s.Can.CheckComplete(layout.GroupsTopic); err != nil {
+func (s *Store) Group(_ context.Context, name string) (map[naming.TopicPartition]groups.Committed, error) {
+	if err := s.Can.CheckComplete(naming.GroupsTopic); err != nil {
 		return nil, err
 	}
 	s.justOpened.Store(false) // a watcher must not show logs that are older than these commits
 	return s.Store.Group(name)
 }
 
-func (s *Store) GroupPosition(_ context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
-	if err := s.Can.CheckComplete(layout.GroupsTopic); err != nil {
+func (s *Store) GroupPosition(_ context.Context, group string, tp naming.TopicPartition) (groups.Position, error) {
+	if err := s.Can.CheckComplete(naming.GroupsTopic); err != nil {
 		return groups.Position{}, err
 	}
 	return s.Store.GroupPosition(group, tp)
 }
 
-func (s *Store) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+func (s *Store) CommitOffsets(_ context.Context, group string, offsets map[naming.TopicPartition]int64) error {
 	return s.changeGroup(group, func() error { return s.Store.CommitOffsets(group, offsets) })
 }
 
-func (s *Store) DeleteOffsets(_ context.Context, group string, partitions ...logstore.TopicPartition) error {
+func (s *Store) DeleteOffsets(_ context.Context, group string, partitions ...naming.TopicPartition) error {
 	return s.changeGroup(group, func() error { return s.Store.DeleteOffsets(group, partitions...) })
 }
 
 // Members returns none, because only a running broker has them.
-func (*Store) Members(context.Context, string) (map[logstore.TopicPartition]source.Member, error) {
+func (*Store) Members(context.Context, string) (map[naming.TopicPartition]source.Member, error) {
 	return nil, nil
 }
 

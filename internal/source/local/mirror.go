@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"klogfs/internal/backup/status"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -67,7 +68,7 @@ func (w *watcher) incompleteTopics() []string {
 // addIncomplete gives an error to the sorted logs of some topics. A topic whose copy hasn't begun gets a partition for the error.
 func addIncomplete(logs []source.State, topics []string) []source.State {
 	for _, topic := range topics {
-		first := logstore.TopicPartition{Topic: topic}
+		first := naming.TopicPartition{Topic: topic}
 		i, _ := slices.BinarySearchFunc(logs, first, comparePartition)
 		if i == len(logs) || logs[i].Topic != topic {
 			logs = slices.Insert(logs, i, source.State{TopicPartition: first})

@@ -7,18 +7,19 @@ import (
 	"slices"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
-func comparePartition(log source.State, tp logstore.TopicPartition) int {
+func comparePartition(log source.State, tp naming.TopicPartition) int {
 	return cmp.Or(cmp.Compare(log.Topic, tp.Topic), cmp.Compare(log.Partition, tp.Partition))
 }
 
 // addMissing adds the missing partitions to sorted logs, and gives an error to those that are still being copied.
 func addMissing(logs []source.State, holdings []logstore.Holding) []source.State {
 	find := func(topic string, number int32) (int, bool) {
-		return slices.BinarySearchFunc(logs, logstore.TopicPartition{Topic: topic, Partition: number}, comparePartition)
+		return slices.BinarySearchFunc(logs, naming.TopicPartition{Topic: topic, Partition: number}, comparePartition)
 	}
 	var missing []source.State
 	for _, h := range holdings {
@@ -29,7 +30,7 @@ func addMissing(logs []source.State, holdings []logstore.Holding) []source.State
 		for _, number := range h.Missing {
 			if _, isIgnored := find(h.Topic, number); !isIgnored {
 				err := &source.MissingError{Topic: h.Topic, Partitions: h.Missing}
-				missing = append(missing, source.State{TopicPartition: logstore.TopicPartition{Topic: h.Topic, Partition: number}, Err: err})
+				missing = append(missing, source.State{TopicPartition: naming.TopicPartition{Topic: h.Topic, Partition: number}, Err: err})
 			}
 		}
 	}
@@ -42,7 +43,7 @@ func addMissing(logs []source.State, holdings []logstore.Holding) []source.State
 
 func errCopying(topic string, number int32) error {
 	return fmt.Errorf("%s is being moved to this broker, which may lack most of its records: wait for that, or read another replica",
-		logstore.TopicPartition{Topic: topic, Partition: number})
+		naming.TopicPartition{Topic: topic, Partition: number})
 }
 
 func (s *Store) holding(ctx context.Context, topic string) (logstore.Holding, error) {

@@ -61,7 +61,7 @@ func (t localTopic) FindKey(key []byte) (source.Partition, source.Record, error)
 	return localPartition{p}, localRecord{l}, err
 }
 
-func (t localTopic) NewLineWriter(f logstore.Format) source.Writer {
+func (t localTopic) NewLineWriter(f format.Format) source.Writer {
 	return produce.NewLineWriter(t.TopicLog, f)
 }
 
@@ -71,7 +71,7 @@ func (t localTopic) NewValueWriter(key []byte) source.ValueWriter {
 
 type localPartition struct{ *logstore.Partition }
 
-func (p localPartition) NewLineWriter(f logstore.Format) source.Writer {
+func (p localPartition) NewLineWriter(f format.Format) source.Writer {
 	return produce.NewLineWriter(p.Partition, f)
 }
 
@@ -131,12 +131,12 @@ type localOffsets struct{ *partition.Offsets }
 
 func (o localOffsets) Next(context.Context) bool { return o.Offsets.Next() }
 
-func (p localPartition) Select(f logstore.Format, only logstore.Selection) source.Text {
+func (p localPartition) Select(f format.Format, only view.Selection) source.Text {
 	only.IsStable = only.IsStable || p.Files().IsResumed()
 	return localText{p.Partition.Select(f, only)}
 }
 
-func (p localPartition) Follow(_ context.Context, f logstore.Format) (source.Follower, error) {
+func (p localPartition) Follow(_ context.Context, f format.Format) (source.Follower, error) {
 	r, err := p.Partition.Follow(f)
 	return follower{r}, err
 }
@@ -164,7 +164,7 @@ func (r localRecord) ReadPart(_ context.Context, part record.Part) ([]byte, erro
 	return r.ReadValue(nil)
 }
 
-func (r localRecord) ReadRecord(context.Context) (*logstore.Record, error) {
+func (r localRecord) ReadRecord(context.Context) (*record.Record, error) {
 	return r.Location.ReadRecord()
 }
 

@@ -16,6 +16,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
 )
 
 // sampleByName returns the partitions of a sample that has commits.
@@ -91,7 +92,7 @@ func TestNewestRecordsAreBounded(t *testing.T) {
 	store := teststore.Open(t, t.TempDir(), logstore.Options{})
 	p := teststore.NewTopic(t, store, "t", map[string]string{"max.message.bytes": "10000000"})
 	appendAndRead := func(size int) []activity.Record {
-		if _, err := p.Append(logstore.ProducerRecord{Key: bytes.Repeat([]byte("k"), 1000), Value: make([]byte, size)}); err != nil {
+		if _, err := p.Append(format.ProducerRecord{Key: bytes.Repeat([]byte("k"), 1000), Value: make([]byte, size)}); err != nil {
 			t.Fatal(err)
 		}
 		records, err := New(store).Newest(t.Context(), p.TopicPartition())

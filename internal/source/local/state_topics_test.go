@@ -5,27 +5,28 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
+	"klogfs/logstore/config"
 )
 
 func TestStateTopicsKeepTheirPartitions(t *testing.T) {
-	for _, topic := range []string{layout.GroupsTopic, "__transaction_state"} {
+	for _, topic := range []string{naming.GroupsTopic, "__transaction_state"} {
 		s := New(teststore.Open(t, t.TempDir(), logstore.Options{}))
-		first := logstore.TopicPartition{Topic: topic}
+		first := naming.TopicPartition{Topic: topic}
 		if err := s.AddPartition(t.Context(), first); err != nil {
 			t.Fatal(err)
 		}
 		s.Endpoint = struct{ source.Endpoint }{}
 		refused := map[string]error{"delete a partition": s.DeletePartition(t.Context(), first)}
-		if topic == layout.GroupsTopic { // transactions are found in any partition
-			refused["add a partition"] = s.AddPartition(t.Context(), logstore.TopicPartition{Topic: topic, Partition: 1})
+		if topic == naming.GroupsTopic { // transactions are found in any partition
+			refused["add a partition"] = s.AddPartition(t.Context(), naming.TopicPartition{Topic: topic, Partition: 1})
 			refused["grow"] = s.GrowTopic(t.Context(), topic, 3)
 		}
 		for change, err := range refused {
-			if !errors.Is(err, logstore.ErrInvalidConfig) {
+			if !errors.Is(err, config.ErrInvalidConfig) {
 				t.Errorf("%s, %s: %v", topic, change, err)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/grouplog"
@@ -92,7 +93,7 @@ func (s *Store) Info() source.Info {
 	}
 }
 
-func (s *Store) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, error) {
+func (s *Store) Log(_ context.Context, tp naming.TopicPartition) (source.Log, error) {
 	p, err := s.Store.Partition(tp)
 	if err != nil {
 		return nil, err
@@ -111,7 +112,7 @@ func (s *Store) TopicNames(context.Context) ([]string, error) {
 
 func (s *Store) Name() string { return location.Join(s.LogDirs()) }
 
-func (s *Store) Partition(_ context.Context, tp logstore.TopicPartition) (source.Partition, error) {
+func (s *Store) Partition(_ context.Context, tp naming.TopicPartition) (source.Partition, error) {
 	p, err := s.FindPartition(tp)
 	return localPartition{p}, err
 }
@@ -155,7 +156,7 @@ func (s *Store) DeleteTopic(_ context.Context, name string) error {
 	return s.Store.DeleteTopic(name)
 }
 
-func (s *Store) AddPartition(_ context.Context, tp logstore.TopicPartition) error {
+func (s *Store) AddPartition(_ context.Context, tp naming.TopicPartition) error {
 	return s.Store.AddPartition(tp)
 }
 
@@ -163,7 +164,7 @@ func (s *Store) GrowTopic(_ context.Context, name string, partitions int32) erro
 	return s.Store.GrowTopic(name, partitions)
 }
 
-func (s *Store) DeletePartition(_ context.Context, tp logstore.TopicPartition) error {
+func (s *Store) DeletePartition(_ context.Context, tp naming.TopicPartition) error {
 	return s.Store.DeletePartition(tp)
 }
 

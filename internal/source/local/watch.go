@@ -19,7 +19,9 @@ import (
 	"klogfs/internal/base/space"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // Watch implements source.Source.
@@ -109,7 +111,7 @@ func (w *watcher) selected() []string {
 // addIgnored adds the partitions that the store doesn't show, such as symbolic links, with the reason as their error.
 func (w *watcher) addIgnored(all []source.State) []source.State {
 	for _, entry := range w.store.Ignored() {
-		tp, err := logstore.ParseTopicPartition(entry.Name)
+		tp, err := layout.ParseTopicPartition(entry.Name)
 		i, shown := slices.BinarySearchFunc(all, tp, comparePartition)
 		if err == nil && !shown && w.topics.Has(tp.Topic) {
 			err = fmt.Errorf("%s is not searched: %s", location.Show(filepath.Join(entry.LogDir, entry.Name)), entry.Reason)
@@ -166,7 +168,7 @@ func readableEnd(log *partition.Log, refresh, stable bool) (end int64, err error
 		end, err = log.EndFor(stable)
 	}
 	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESTALE) { // the store hasn't noticed yet
-		err = fmt.Errorf("%w: %w", logstore.ErrDeleted, err)
+		err = fmt.Errorf("%w: %w", layout.ErrDeleted, err)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", log.Name(), err)
@@ -209,7 +211,7 @@ func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error)
 }
 
 // Read implements source.Reader. It only looks at the indexes, so all cores can read one log.
-func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
+func (l dirLog) Read(_ context.Context, only view.Selection, size int) (source.Part, error) {
 	span, err := l.log.SpanFrom(only.From, only.Since, int64(max(size, 1)))
 	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
 		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.IsStable, only.ExcludesBatch)

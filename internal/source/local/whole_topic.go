@@ -11,7 +11,10 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // This file implements source.WholeTopics.
@@ -61,7 +64,7 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, stable, isO
 	log := p.Files()
 	truncation := log.LastTruncation()
 	end, err := readableEnd(log, !isOpening, stable || log.IsResumed())
-	if errors.Is(err, logstore.ErrLost) && end > 0 && s.SkipsCorrupt() {
+	if errors.Is(err, partition.ErrLost) && end > 0 && s.SkipsCorrupt() {
 		err = nil
 	}
 	return source.Bounds{Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation}, err
@@ -69,13 +72,13 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, stable, isO
 
 func newReader(p source.Partition, _ bool) source.Reader { return dirLog{p.(localPartition).Files()} }
 
-func offsetsOf(ctx context.Context, log source.Bounds, _ logstore.Format, only logstore.Selection) (from, to int64, err error) {
+func offsetsOf(ctx context.Context, log source.Bounds, _ format.Format, only view.Selection) (from, to int64, err error) {
 	if only.Since < 0 {
 		return log.Start, only.To, nil
 	}
 	from, err = newReader(log.Partition, false).OffsetForTime(ctx, only.Since)
 	switch {
-	case errors.Is(err, logstore.ErrNoRecord):
+	case errors.Is(err, layout.ErrNoRecord):
 		return log.End, only.To, nil
 	case batch.IsCorruption(err): // the reader will come across the damage
 		return log.Start, only.To, nil
@@ -84,7 +87,7 @@ func offsetsOf(ctx context.Context, log source.Bounds, _ logstore.Format, only l
 }
 
 // textSize prefers the view without an end, which has probably been measured before.
-func textSize(ctx context.Context, log source.Bounds, f logstore.Format, only logstore.Selection) (int64, error) {
+func textSize(ctx context.Context, log source.Bounds, f format.Format, only view.Selection) (int64, error) {
 	p := log.Partition.(localPartition)
 	if knownEnd(p).Offset == log.End {
 		size, err := p.Partition.Select(f, only).SizeContext(ctx)
@@ -100,7 +103,7 @@ func textSize(ctx context.Context, log source.Bounds, f logstore.Format, only lo
 	return size, err
 }
 
-func unmeasured(ctx context.Context, logs []source.Bounds, f logstore.Format, only logstore.Selection, most int64) (sum int64, _ error) {
+func unmeasured(ctx context.Context, logs []source.Bounds, f format.Format, only view.Selection, most int64) (sum int64, _ error) {
 	for _, log := range logs {
 		bytes, err := log.Partition.(localPartition).Partition.Select(f, only).Unmeasured(ctx, max(most-sum, 0))
 		if err != nil {

@@ -10,10 +10,12 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
 
@@ -44,7 +46,7 @@ var (
 // OpenDestination implements source.DestinationOpener. It returns ErrReadOnly if the mount itself takes no records.
 func (m *Mount) OpenDestination(_ context.Context, topic string) (source.Destination, error) {
 	if !m.status.Writable {
-		return nil, fmt.Errorf("%s: %w", m.name, logstore.ErrReadOnly)
+		return nil, fmt.Errorf("%s: %w", m.name, partition.ErrReadOnly)
 	}
 	d := &destination{m: m, topic: topic}
 	if err := d.readStatus(); err != nil {
@@ -65,7 +67,7 @@ func (d *destination) readStatus() error {
 	defer d.mu.Unlock()
 	d.read, d.config, d.offline = time.Now(), d.m.configOf(&st), st.Offline
 	for n := len(d.logs); n < len(st.Partitions); n++ {
-		d.logs = append(d.logs, &partitionWriter{to: d, files: map[string]*os.File{}, tp: logstore.TopicPartition{Topic: d.topic, Partition: int32(n)}})
+		d.logs = append(d.logs, &partitionWriter{to: d, files: map[string]*os.File{}, tp: naming.TopicPartition{Topic: d.topic, Partition: int32(n)}})
 	}
 	d.logs = slices.Clip(d.logs[:len(st.Partitions)])
 	return nil

@@ -13,10 +13,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // fetchWatcher watches the mount of a cluster.
@@ -51,7 +52,7 @@ func (w *fetchWatcher) Logs(context.Context) (all []source.State, _ error) {
 	}
 	for i, name := range names {
 		for _, end := range ends[i] {
-			all = append(all, w.catalog.State(name, end, fetcher{partitionDir{w.m, logstore.TopicPartition{Topic: name, Partition: end.Partition}}}))
+			all = append(all, w.catalog.State(name, end, fetcher{partitionDir{w.m, naming.TopicPartition{Topic: name, Partition: end.Partition}}}))
 		}
 	}
 	return all, nil
@@ -61,7 +62,7 @@ func (w *fetchWatcher) Logs(context.Context) (all []source.State, _ error) {
 func fetchError(err error) error {
 	switch {
 	case isGone(err):
-		return fmt.Errorf("%w: %w", logstore.ErrDeleted, err)
+		return fmt.Errorf("%w: %w", layout.ErrDeleted, err)
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: the mount's Kafka user needs an ACL to read this topic; see the mount's log", err)
 	case errors.Is(err, syscall.EIO):

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 func (m *Mount) path(elem ...string) string {
@@ -43,7 +44,7 @@ func (m *Mount) write(text string, flags int, elem ...string) error {
 // change calls a function that changes a file, unless the source is read-only.
 func (m *Mount) change(change func(path string) error, elem ...string) error {
 	if m.opts.ReadOnly || !m.status.Writable {
-		return fmt.Errorf("%s: %w", m.name, logstore.ErrReadOnly)
+		return fmt.Errorf("%s: %w", m.name, partition.ErrReadOnly)
 	}
 	return change(m.path(elem...))
 }

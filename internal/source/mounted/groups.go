@@ -11,10 +11,13 @@ import (
 	"strconv"
 	"syscall"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 const offsetFile = "offset"
@@ -23,7 +26,7 @@ const offsetFile = "offset"
 func groupDir(group string) (string, error) {
 	name, ok := tree.Escape(group)
 	if !ok {
-		return "", fmt.Errorf("group name %q is too long for a file name: give the log directories or the cluster instead of the mount: %w", group, logstore.ErrInvalidGroup)
+		return "", fmt.Errorf("group name %q is too long for a file name: give the log directories or the cluster instead of the mount: %w", group, groups.ErrInvalidGroup)
 	}
 	return filepath.Join(tree.GroupsDir, name), nil
 }
@@ -41,21 +44,21 @@ func (m *Mount) Groups(context.Context) (all []string, _ error) {
 }
 
 // Group implements source.GroupAdmin.
-func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartition]groups.Committed, error) {
+func (m *Mount) Group(_ context.Context, group string) (map[naming.TopicPartition]groups.Committed, error) {
 	dir, err := groupDir(group)
 	if err != nil {
 		return nil, err
 	}
 	offsets, err := m.readOffsets(dir)
 	if errors.Is(err, syscall.ENOTSUP) {
-		return nil, fmt.Errorf("%q: %w: %w: for a share group, use kafka-share-groups.sh", group, logstore.ErrUnknownGroup, groups.ErrNotConsumerGroup)
+		return nil, fmt.Errorf("%q: %w: %w: for a share group, use kafka-share-groups.sh", group, groups.ErrUnknownGroup, groups.ErrNotConsumerGroup)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
-	all := map[logstore.TopicPartition]groups.Committed{}
+	all := map[naming.TopicPartition]groups.Committed{}
 	for name, offset := range offsets {
-		tp, err := logstore.ParseTopicPartition(name)
+		tp, err := layout.ParseTopicPartition(name)
 		if err != nil {
 			return nil, err
 		}
@@ -65,7 +68,7 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 		if _, err := os.Stat(m.path(tree.GroupsDir)); err != nil { // that must not look as if the group was deleted
 			return nil, fmt.Errorf("%s is no longer mounted: %w", m.name, err)
 		}
-		return nil, fmt.Errorf("%q: %w", group, logstore.ErrUnknownGroup)
+		return nil, fmt.Errorf("%q: %w", group, groups.ErrUnknownGroup)
 	}
 	return all, nil
 }
@@ -92,7 +95,7 @@ func (m *Mount) readOffsets(dir string) (map[string]int64, error) {
 }
 
 // Members implements source.GroupAdmin.
-func (m *Mount) Members(context.Context, string) (map[logstore.TopicPartition]source.Member, error) {
+func (m *Mount) Members(context.Context, string) (map[naming.TopicPartition]source.Member, error) {
 	if m.isCluster() || m.status.Listen != nil {
 		return nil, source.ErrMembersUnknown
 	}
@@ -116,7 +119,7 @@ func (m *Mount) GroupExpires(_ context.Context, group string) (expires bool, _ e
 }
 
 // CommitOffsets implements source.GroupAdmin.
-func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[naming.TopicPartition]int64) error {
 	dir, err := groupDir(group)
 	if err != nil {
 		return err
@@ -134,10 +137,10 @@ func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logst
 	return nil
 }
 
-func (m *Mount) commitTogether(group, dir string, some []logstore.TopicPartition, offsets map[logstore.TopicPartition]int64) error {
+func (m *Mount) commitTogether(group, dir string, some []naming.TopicPartition, offsets map[naming.TopicPartition]int64) error {
 	byName := make(map[string]int64, len(some))
 	for _, tp := range some {
-		if err := logstore.ValidateTopic(tp.Topic); err != nil {
+		if err := layout.ValidateTopic(tp.Topic); err != nil {
 			return err
 		}
 		byName[tp.String()] = offsets[tp]
@@ -146,34 +149,34 @@ func (m *Mount) commitTogether(group, dir string, some []logstore.TopicPartition
 	if err != nil {
 		return err
 	}
-	own := meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange}
+	own := meanings{syscall.EINVAL: partition.ErrOffsetOutOfRange}
 	return m.writeWithReason(strconv.Quote(group), string(line)+"\n", 0, filepath.Join(dir, tree.CommitFile), own)
 }
 
 // commitEach names a partition that is missing. It also works in a mount that has been running since before an upgrade.
-func (m *Mount) commitEach(dir string, some []logstore.TopicPartition, offsets map[logstore.TopicPartition]int64) error {
+func (m *Mount) commitEach(dir string, some []naming.TopicPartition, offsets map[naming.TopicPartition]int64) error {
 	if _, err := os.Stat(m.path(dir)); errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("%s has no directory %s, and can't create it: use another group, or give the mount's source: %w",
-			m.name, dir, logstore.ErrInvalidGroup)
+			m.name, dir, groups.ErrInvalidGroup)
 	}
 	for _, tp := range some {
 		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
 		if err != nil {
-			return translate(err, tp.String(), meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange})
+			return translate(err, tp.String(), meanings{syscall.EINVAL: partition.ErrOffsetOutOfRange})
 		}
 	}
 	return nil
 }
 
 // DeleteOffsets implements source.GroupAdmin.
-func (m *Mount) DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error {
+func (m *Mount) DeleteOffsets(ctx context.Context, group string, partitions ...naming.TopicPartition) error {
 	committed, err := m.Group(ctx, group) // a mount has a directory for any group
 	if err != nil {
 		return err
 	}
 	for _, tp := range partitions {
 		if _, ok := committed[tp]; !ok {
-			return fmt.Errorf("%s of %q: %w", tp, group, logstore.ErrUnknownGroup)
+			return fmt.Errorf("%s of %q: %w", tp, group, groups.ErrUnknownGroup)
 		}
 	}
 	dir, err := groupDir(group)
@@ -183,5 +186,5 @@ func (m *Mount) DeleteOffsets(ctx context.Context, group string, partitions ...l
 	for i := 0; i < len(partitions) && err == nil; i++ {
 		err = m.change(os.Remove, dir, partitions[i].String(), offsetFile)
 	}
-	return m.translateDeletion(err, strconv.Quote(group), meanings{syscall.ENOENT: logstore.ErrUnknownGroup})
+	return m.translateDeletion(err, strconv.Quote(group), meanings{syscall.ENOENT: groups.ErrUnknownGroup})
 }

@@ -7,21 +7,23 @@ import (
 	"os"
 	"syscall"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
 // partitionDir is the directory of a partition.
 type partitionDir struct {
 	m  *Mount
-	tp logstore.TopicPartition
+	tp naming.TopicPartition
 }
 
 // Log implements source.Source.
-func (m *Mount) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, error) {
-	if err := logstore.ValidateTopic(tp.Topic); err != nil {
+func (m *Mount) Log(_ context.Context, tp naming.TopicPartition) (source.Log, error) {
+	if err := layout.ValidateTopic(tp.Topic); err != nil {
 		return nil, err
 	}
 	_, err := os.Stat(m.path(tp.String()))
@@ -32,7 +34,7 @@ func (m *Mount) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, 
 func (m *Mount) LogSizes(has func(topic string) bool) (all []partition.Status, _ error) {
 	names, err := readNames(m.point)
 	for _, name := range names {
-		tp, invalid := logstore.ParseTopicPartition(name)
+		tp, invalid := layout.ParseTopicPartition(name)
 		if invalid != nil || !has(tp.Topic) {
 			continue
 		}
@@ -46,7 +48,7 @@ func (m *Mount) LogSizes(has func(topic string) bool) (all []partition.Status, _
 	return all, err
 }
 
-func (m *Mount) partitionStatus(tp logstore.TopicPartition) (st tree.PartitionStatus, _ error) {
+func (m *Mount) partitionStatus(tp naming.TopicPartition) (st tree.PartitionStatus, _ error) {
 	err := tree.ReadJSON(m.path(tp.String(), tree.StatusFile), &st)
 	return st, translate(err, tp.String(), nil)
 }
@@ -77,8 +79,8 @@ func (d partitionDir) OffsetForTime(_ context.Context, ms int64) (int64, error) 
 func (d partitionDir) DeleteRecords(_ context.Context, before int64) (int64, error) {
 	if err := d.m.write(fmt.Sprintln(before), os.O_WRONLY, d.tp.String(), tree.LogStartFile); err != nil {
 		return 0, d.m.translateDeletion(err, d.tp.String(), meanings{
-			syscall.EINVAL: fmt.Errorf("%w: the log ends before offset %d", logstore.ErrOffsetOutOfRange, before),
-			syscall.EPERM:  logstore.ErrNotDeletable,
+			syscall.EINVAL: fmt.Errorf("%w: the log ends before offset %d", partition.ErrOffsetOutOfRange, before),
+			syscall.EPERM:  partition.ErrNotDeletable,
 		})
 	}
 	return tree.ReadNumber(d.path(tree.LogStartFile))

@@ -26,13 +26,14 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partitioner"
 	"klogfs/logstore/txn"
@@ -158,15 +159,15 @@ func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
 }
 
 // Newest implements source.Sampler.
-func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records []activity.Record, err error) {
-	if err = logstore.ValidateTopic(tp.Topic); err == nil {
+func (m *Mount) Newest(_ context.Context, tp naming.TopicPartition) (records []activity.Record, err error) {
+	if err = layout.ValidateTopic(tp.Topic); err == nil {
 		err = tree.ReadJSON(m.path(tp.String(), tree.NewestFile), &records)
 	}
 	return records, translate(err, tp.String(), nil)
 }
 
 // FindSchema implements schema.OriginFinder.
-func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
+func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp naming.TopicPartition) (*schema.Schema, error) {
 	var file schema.File
 	if err := tree.ReadJSON(m.path(tp.String(), schema.Dir, id.String()), &file); err != nil {
 		return nil, schema.Unavailable(err)
@@ -183,7 +184,7 @@ func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPar
 }
 
 // FindSubject implements schema.OriginFinder.
-func (m *Mount) FindSubject(_ context.Context, subject string, tp logstore.TopicPartition) (found schema.Lookup, err error) {
+func (m *Mount) FindSubject(_ context.Context, subject string, tp naming.TopicPartition) (found schema.Lookup, err error) {
 	name, ok := tree.Escape(subject + schema.LatestSuffix)
 	if !ok {
 		return found, errors.New("its name is too long for a mount: give its ID")
@@ -244,7 +245,7 @@ func Root(path string) (point, topic string) {
 		}
 		if filepath.Base(filepath.Dir(point)) == tree.TopicsDir {
 			topic = filepath.Base(point)
-		} else if tp, err := logstore.ParseTopicPartition(filepath.Base(point)); err == nil {
+		} else if tp, err := layout.ParseTopicPartition(filepath.Base(point)); err == nil {
 			topic = tp.Topic
 		}
 	}

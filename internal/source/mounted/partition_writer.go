@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/internal/base/system"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/segment"
 )
@@ -32,7 +32,7 @@ const (
 // partitionWriter produces through the files of a partition. It is a source.LineLog. One goroutine at a time may store.
 type partitionWriter struct {
 	to *destination
-	tp logstore.TopicPartition
+	tp naming.TopicPartition
 	// files has write and write.batch by name, once they are needed.
 	files map[string]*os.File
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -38,7 +39,7 @@ func (m *Mount) TopicNames(context.Context) ([]string, error) {
 func (m *Mount) mayLackPartitions() bool { return !m.isCluster() && !m.status.Writable }
 
 func (m *Mount) topicStatus(name string) (st tree.TopicStatus, _ error) {
-	if err := logstore.ValidateTopic(name); err != nil {
+	if err := layout.ValidateTopic(name); err != nil {
 		return st, err
 	}
 	err := tree.ReadJSON(m.path(tree.TopicsDir, name, tree.StatusFile), &st)
@@ -80,7 +81,7 @@ func (m *Mount) EffectiveConfig(_ context.Context, name string) (map[string]conf
 	return st.Effective, err
 }
 
-var configMeanings = meanings{syscall.EINVAL: logstore.ErrInvalidConfig}
+var configMeanings = meanings{syscall.EINVAL: config.ErrInvalidConfig}
 
 // validate returns the reason if a check refuses some settings. A cluster may know more keys and values than klogfs.
 func (m *Mount) validate(check func(map[string]string) error, settings map[string]string) error {
@@ -137,7 +138,7 @@ func (m *Mount) request(topic string, r tree.TopicRequest) error {
 // addPartitions is for a mount that takes no requests. If it is interrupted, it leaves only some of them.
 func (m *Mount) addPartitions(topic string, has, count int32) error {
 	for n := has; n < count; n++ {
-		if err := m.change(mkdir, logstore.TopicPartition{Topic: topic, Partition: n}.String()); err != nil {
+		if err := m.change(mkdir, naming.TopicPartition{Topic: topic, Partition: n}.String()); err != nil {
 			return translate(err, topic, nil)
 		}
 	}
@@ -148,7 +149,7 @@ func mkdir(path string) error { return os.Mkdir(path, 0o755) }
 
 // Configure implements source.ConfigStore.
 func (m *Mount) Configure(_ context.Context, name string, changes map[string]string) error {
-	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil {
+	if err := cmp.Or(layout.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil {
 		return err
 	}
 	var text strings.Builder
@@ -160,7 +161,7 @@ func (m *Mount) Configure(_ context.Context, name string, changes map[string]str
 
 // CheckConfig implements source.ConfigStore.
 func (m *Mount) CheckConfig(_ context.Context, name string, changes map[string]string) error {
-	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil || !m.takes("check") {
+	if err := cmp.Or(layout.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil || !m.takes("check") {
 		return err
 	}
 	return m.request(name, tree.TopicRequest{Check: name, Config: changes})
@@ -168,7 +169,7 @@ func (m *Mount) CheckConfig(_ context.Context, name string, changes map[string]s
 
 // DeleteTopic implements source.TopicAdmin.
 func (m *Mount) DeleteTopic(_ context.Context, name string) error {
-	if err := logstore.ValidateTopic(name); err != nil {
+	if err := layout.ValidateTopic(name); err != nil {
 		return err
 	}
 	err := m.change(os.Remove, tree.TopicsDir, name)

@@ -10,8 +10,8 @@ import (
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // These limit what one step reads of a partition, and what it keeps.
@@ -71,7 +71,7 @@ func (r *logReader) read(ctx context.Context, from, to int64, kept *picked) (isW
 	defer d.Release()
 	kept.partition = int(r.log.Partition)
 	defer r.keep(kept)
-	only := logstore.Everything()
+	only := view.Everything()
 	only.From = from
 	only.To = to
 	for size := int64(0); only.From < only.To && size < mostBytes; {
@@ -126,7 +126,7 @@ func (t *picked) isComplete() bool {
 	return t.keepsFirst && (len(t.records) == firstOffsets || t.seen == mostSeen)
 }
 
-func (t *picked) add(records *batch.Records, only logstore.Selection) error {
+func (t *picked) add(records *batch.Records, only view.Selection) error {
 	var r batch.Record
 	for more := records.Find(only.From, &r); more && r.Offset < only.To && !t.isComplete(); more = records.Next(&r) {
 		t.seen++

@@ -13,8 +13,9 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/lru"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 const (
@@ -36,7 +37,7 @@ type Reader struct {
 	mu     sync.Mutex
 	topics lru.Cache[topicEnd, *topic]
 	// retained has the time until which a partition counts as having a record within its retention.
-	retained lru.Cache[logstore.TopicPartition, time.Time]
+	retained lru.Cache[naming.TopicPartition, time.Time]
 }
 
 // topicEnd stands for the newest or the oldest records of a topic.
@@ -64,7 +65,7 @@ func NewReader(s source.Source) *Reader {
 	return &Reader{
 		source:   s,
 		topics:   lru.New[topicEnd, *topic](mostTopics, nil),
-		retained: lru.New[logstore.TopicPartition, time.Time](mostRetained, nil),
+		retained: lru.New[naming.TopicPartition, time.Time](mostRetained, nil),
 	}
 }
 
@@ -89,7 +90,7 @@ func (r *Reader) Newest(ctx context.Context, name string, q Query) ([]Record, er
 
 // isLasting reports whether waiting would not help against an error.
 func isLasting(err error) bool {
-	lasting := []error{logstore.ErrOffline, logstore.ErrLost, source.ErrUnsupported, syscall.EIO}
+	lasting := []error{partition.ErrOffline, partition.ErrLost, source.ErrUnsupported, syscall.EIO}
 	return batch.IsCorruption(err) || slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) })
 }
 
@@ -106,7 +107,7 @@ func (r *Reader) find(ctx context.Context, name string, since time.Time, q searc
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	first, err := r.source.Log(ctx, logstore.TopicPartition{Topic: name})
+	first, err := r.source.Log(ctx, naming.TopicPartition{Topic: name})
 	if err != nil {
 		return nil, err
 	}

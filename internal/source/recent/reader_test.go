@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/partition"
 )
 
 // countingSource counts the reads of a store, which fail while err is set.
@@ -126,7 +127,7 @@ func TestReadsOnce(t *testing.T) {
 	s.err = errors.New("outage")
 	check("outage", time.Now(), 3, "outage")
 	check("value after the outage", time.Time{}, 3, "outage")
-	s.err = logstore.ErrOffline
+	s.err = partition.ErrOffline
 	check("damage", time.Now(), 4, "<nil>")
 	s.err = source.ErrDenied
 	check("tombstone after the outage", begun, 5, "<nil>")

@@ -9,8 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // mostRetained is how many answers of HaveRecordsSince are remembered.
@@ -21,7 +22,7 @@ const mostRetained = 1024
 func (r *Reader) HaveRecordsSince(ctx context.Context, topic string, partitions []int, since int64) ([]bool, error) {
 	have := make([]bool, len(partitions))
 	for i, n := range partitions {
-		have[i] = r.isRetained(logstore.TopicPartition{Topic: topic, Partition: int32(n)})
+		have[i] = r.isRetained(naming.TopicPartition{Topic: topic, Partition: int32(n)})
 	}
 	if !slices.Contains(have, false) {
 		return have, nil
@@ -38,7 +39,7 @@ func (r *Reader) HaveRecordsSince(ctx context.Context, topic string, partitions 
 			continue
 		}
 		g.Go(func() (err error) {
-			tp := logstore.TopicPartition{Topic: topic, Partition: int32(n)}
+			tp := naming.TopicPartition{Topic: topic, Partition: int32(n)}
 			have[i], err = hasRecordSince(ctx, logs, tp, since)
 			if have[i] {
 				r.setRetained(tp, min(ageFactor*time.Since(begun), maxAge))
@@ -49,29 +50,29 @@ func (r *Reader) HaveRecordsSince(ctx context.Context, topic string, partitions 
 	return have, g.Wait()
 }
 
-func hasRecordSince(ctx context.Context, logs []source.State, tp logstore.TopicPartition, since int64) (bool, error) {
+func hasRecordSince(ctx context.Context, logs []source.State, tp naming.TopicPartition, since int64) (bool, error) {
 	i := slices.IndexFunc(logs, func(log source.State) bool { return log.TopicPartition == tp })
 	switch {
 	case i < 0:
-		return false, fmt.Errorf("%s: %w", tp, logstore.ErrDeleted)
+		return false, fmt.Errorf("%s: %w", tp, layout.ErrDeleted)
 	case logs[i].Err != nil:
 		return false, logs[i].Err
 	}
 	_, err := logs[i].OffsetForTime(ctx, since)
-	if errors.Is(err, logstore.ErrNoRecord) {
+	if errors.Is(err, layout.ErrNoRecord) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-func (r *Reader) isRetained(tp logstore.TopicPartition) bool {
+func (r *Reader) isRetained(tp naming.TopicPartition) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	until, _ := r.retained.Get(tp)
 	return time.Now().Before(until)
 }
 
-func (r *Reader) setRetained(tp logstore.TopicPartition, age time.Duration) {
+func (r *Reader) setRetained(tp naming.TopicPartition, age time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.retained.Add(tp, time.Now().Add(age), 1)

@@ -11,7 +11,6 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
 
@@ -36,7 +35,7 @@ func (s *Store) ListGroups(ctx context.Context) (all []cluster.GroupSummary, fai
 		switch {
 		case err == nil:
 			all[i].State = described.State
-		case errors.Is(err, logstore.ErrUnknownGroup):
+		case errors.Is(err, groups.ErrUnknownGroup):
 			all[i].State = cluster.DeadState
 		case cluster.LacksACL(err):
 			failed = cmp.Or(failed, err)
@@ -51,15 +50,15 @@ func (s *Store) ListGroups(ctx context.Context) (all []cluster.GroupSummary, fai
 // returns groups.ErrNotConsumerGroup.
 func (s *Store) DescribeGroup(ctx context.Context, name string) (g cluster.GroupDescription, err error) {
 	if !isGroupName(name) {
-		return g, logstore.ErrUnknownGroup
+		return g, groups.ErrUnknownGroup
 	}
 	err = s.retry(ctx, func(ctx context.Context) (err error) {
 		g, err = s.client.DescribeGroup(ctx, name)
 		return err
 	})
 	switch {
-	case errors.Is(err, logstore.ErrUnknownGroup):
-		return g, cmp.Or(s.checkConsumerGroup(ctx, name), logstore.ErrUnknownGroup)
+	case errors.Is(err, groups.ErrUnknownGroup):
+		return g, cmp.Or(s.checkConsumerGroup(ctx, name), groups.ErrUnknownGroup)
 	case err == nil && !g.HasConsumers():
 		return g, fmt.Errorf("%w: its members use the protocol %q", groups.ErrNotConsumerGroup, g.Protocol)
 	}
@@ -70,7 +69,7 @@ func (s *Store) DescribeGroup(ctx context.Context, name string) (g cluster.Group
 // of a classic group from the time at which its last member left.
 func (s *Store) GroupExpires(ctx context.Context, name string) (bool, error) {
 	g, err := s.DescribeGroup(ctx, name)
-	if errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, cluster.ErrUnsupported) {
+	if errors.Is(err, groups.ErrUnknownGroup) || errors.Is(err, cluster.ErrUnsupported) {
 		return false, nil
 	}
 	if err != nil || g.Type != cluster.ClassicType || g.Protocol == "" || g.State != cluster.EmptyState {

@@ -14,7 +14,8 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 const roundTrip = 20 * time.Millisecond
@@ -179,7 +180,7 @@ func TestSelectionAhead(t *testing.T) {
 		}
 		c.store(encoded)
 	}
-	only := logstore.Everything()
+	only := view.Everything()
 	only.Since, only.Before = 1050, 55_550
 	checkText(t, "range", openText(t, c.open(t, source.Options{}), only).rest(0), strings.Join(lines[1050:55_550], ""))
 }
@@ -191,7 +192,7 @@ func TestRunMemory(t *testing.T) {
 	c.add(batch.BuilderOptions{Codec: batch.CodecZstd}, 1, make([]string, 30_000)...)
 	p := c.open(t, source.Options{})
 	r := &run{extent: extent{next: c.end(), batches: slices.Concat(c.log...)}, bytes: stepText, done: make(chan struct{})}
-	r.decode(p.newIndex(p.Formatter(logstore.FormatJSONL), logstore.Everything(), 0))
+	r.decode(p.newIndex(p.Formatter(format.JSONL), view.Everything(), 0))
 	if r.decoded != len(c.log[0]) || cap(r.text) > 2*stepText {
 		t.Errorf("the run has decoded %d bytes into a buffer of %d, want the first %d", r.decoded, cap(r.text), len(c.log[0]))
 	}
@@ -205,7 +206,7 @@ func TestRoundTripsToOpen(t *testing.T) {
 		c.roundTrip = roundTrip
 		p := c.open(t, source.Options{CacheBytes: 1 << 30})
 		lookUp := func() source.TextReader {
-			text := p.Select(logstore.FormatValues, logstore.Everything())
+			text := p.Select(format.Values, view.Everything())
 			if _, _, err := text.Announce(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -7,7 +7,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 func TestReplacedByName(t *testing.T) {
@@ -15,8 +15,8 @@ func TestReplacedByName(t *testing.T) {
 		values []string
 		want   error
 	}{
-		"grown": {[]string{"a", "b", "c"}, nil}, "shorter": {[]string{"a"}, logstore.ErrDeleted},
-		"as long": {[]string{"a", "x"}, logstore.ErrDeleted}, "longer": {[]string{"a", "x", "c"}, logstore.ErrDeleted},
+		"grown": {[]string{"a", "b", "c"}, nil}, "shorter": {[]string{"a"}, layout.ErrDeleted},
+		"as long": {[]string{"a", "x"}, layout.ErrDeleted}, "longer": {[]string{"a", "x", "c"}, layout.ErrDeleted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newFakeCluster()
@@ -54,7 +54,7 @@ func TestNoMixByName(t *testing.T) {
 		c.topicID, c.epoch, c.config = "", -1, nil
 		c.add(batch.BuilderOptions{}, 1, "old")
 		p := c.open(t, source.Options{CacheBytes: 1 << 20})
-		for _, want := range []error{nil, logstore.ErrDeleted} {
+		for _, want := range []error{nil, layout.ErrDeleted} {
 			if _, _, err := p.Fetch(t.Context(), c.end()-1, 1); !errors.Is(err, want) {
 				t.Errorf("got %v, want %v", err, want)
 			}

@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/base/callback"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -238,7 +239,7 @@ func (t *Topic) verify(ctx context.Context) error {
 	err := t.s.retry(ctx, func(ctx context.Context) error { return t.s.refresh(ctx, []string{t.name}) })
 	switch {
 	case t.Deleted():
-		return fmt.Errorf("%s: %w", t.name, logstore.ErrDeleted)
+		return fmt.Errorf("%s: %w", t.name, layout.ErrDeleted)
 	case errors.Is(err, logstore.ErrUnknownTopic): // other brokers have it
 		return nil
 	}
@@ -249,7 +250,7 @@ func (t *Topic) verify(ctx context.Context) error {
 func (s *Store) topic(ctx context.Context, name string) (*Topic, error) { return s.find(ctx, name, 0) }
 
 // partition returns a partition, or ErrUnknownTopic.
-func (s *Store) partition(ctx context.Context, tp logstore.TopicPartition) (*Partition, error) {
+func (s *Store) partition(ctx context.Context, tp naming.TopicPartition) (*Partition, error) {
 	t, err := s.find(ctx, tp.Topic, tp.Partition)
 	if err != nil {
 		return nil, err
@@ -328,12 +329,12 @@ func (s *Store) TopicLog(ctx context.Context, name string) (source.TopicLog, err
 }
 
 // Log implements source.Source.
-func (s *Store) Log(ctx context.Context, tp logstore.TopicPartition) (source.Log, error) {
+func (s *Store) Log(ctx context.Context, tp naming.TopicPartition) (source.Log, error) {
 	return s.partition(ctx, tp)
 }
 
 // Partition implements source.Store.
-func (s *Store) Partition(ctx context.Context, tp logstore.TopicPartition) (source.Partition, error) {
+func (s *Store) Partition(ctx context.Context, tp naming.TopicPartition) (source.Partition, error) {
 	return s.partition(ctx, tp)
 }
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
-	"klogfs/logstore"
 )
 
 // Client sends requests to a cluster. It is a *cluster.Client, except in tests.
@@ -24,14 +24,14 @@ type Client interface {
 	ListOffset(ctx context.Context, r cluster.Replica, at int64) (offset, timestamp int64, err error)
 	EpochEnd(ctx context.Context, r cluster.Replica, epoch int32) (cluster.EpochEnd, error)
 	LogSize(ctx context.Context, r cluster.Replica) (int64, error)
-	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error)
-	LogSizes(ctx context.Context, b cluster.Broker, only ...cluster.Replica) (map[logstore.TopicPartition]int64, error)
+	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[naming.TopicPartition]cluster.End, error)
+	LogSizes(ctx context.Context, b cluster.Broker, only ...cluster.Replica) (map[naming.TopicPartition]int64, error)
 	LogDirs(ctx context.Context, b cluster.Broker) ([]cluster.LogDir, error)
 	DeleteRecords(ctx context.Context, r cluster.Replica, before int64) (int64, error)
 	NewProducer(ctx context.Context, r cluster.Replica) (id int64, epoch int16, err error)
 	Send(ctx context.Context, r cluster.Replica, batch []byte, after cluster.Sending) cluster.Sending
 	MaxBatchBytes(topic string) int
-	LogEnds(ctx context.Context, b cluster.Broker, epochs map[logstore.TopicPartition]int32) map[logstore.TopicPartition]cluster.LogEnd
+	LogEnds(ctx context.Context, b cluster.Broker, epochs map[naming.TopicPartition]int32) map[naming.TopicPartition]cluster.LogEnd
 
 	CreateTopic(ctx context.Context, b cluster.Broker, name string, partitions int32, replicas int16, config map[string]string) error
 	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error
@@ -43,10 +43,10 @@ type Client interface {
 	Groups(ctx context.Context) ([]string, error)
 	ListGroups(ctx context.Context) ([]cluster.GroupSummary, error)
 	DescribeGroup(ctx context.Context, group string) (cluster.GroupDescription, error)
-	Commits(ctx context.Context, groups ...string) (map[string]map[logstore.TopicPartition]cluster.Commit, error)
+	Commits(ctx context.Context, groups ...string) (map[string]map[naming.TopicPartition]cluster.Commit, error)
 	GroupProtocol(ctx context.Context, group string) (string, error)
-	Members(ctx context.Context, group string) (map[logstore.TopicPartition]cluster.Member, error)
+	Members(ctx context.Context, group string) (map[naming.TopicPartition]cluster.Member, error)
 	CommitOffsets(ctx context.Context, group string, offsets []cluster.GroupOffset) error
-	DeleteOffsets(ctx context.Context, group string, partitions []logstore.TopicPartition) error
+	DeleteOffsets(ctx context.Context, group string, partitions []naming.TopicPartition) error
 	DeleteGroup(ctx context.Context, group string) error
 }

@@ -9,7 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 // fakeProducing is the part of a fakeCluster that producers use.
@@ -33,13 +33,13 @@ func (c *fakeCluster) NewProducer(_ context.Context, r cluster.Replica) (int64, 
 func (c *fakeCluster) MaxBatchBytes(string) int { return cmp.Or(c.maxBatch, 1<<20) }
 
 func (c *fakeCluster) LogEnds(
-	_ context.Context, _ cluster.Broker, epochs map[logstore.TopicPartition]int32,
-) map[logstore.TopicPartition]cluster.LogEnd {
-	tp := logstore.TopicPartition{Topic: "t"}
+	_ context.Context, _ cluster.Broker, epochs map[naming.TopicPartition]int32,
+) map[naming.TopicPartition]cluster.LogEnd {
+	tp := naming.TopicPartition{Topic: "t"}
 	err := c.lock(cluster.Replica{LeaderEpoch: epochs[tp]})
 	defer c.mu.Unlock()
 	c.searches++
-	return map[logstore.TopicPartition]cluster.LogEnd{tp: {Offset: c.end(), Err: err}}
+	return map[naming.TopicPartition]cluster.LogEnd{tp: {Offset: c.end(), Err: err}}
 }
 
 // fakeSending is a batch in flight. The leader has dealt with it once handled is closed.

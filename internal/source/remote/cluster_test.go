@@ -15,9 +15,9 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
 
@@ -72,7 +72,7 @@ func (c *fakeCluster) open(t testing.TB, opts source.Options) *Partition {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	p, err := s.partition(t.Context(), logstore.TopicPartition{Topic: "t"})
+	p, err := s.partition(t.Context(), naming.TopicPartition{Topic: "t"})
 	if err != nil {
 		t.Fatal(err)
 	}

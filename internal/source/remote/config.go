@@ -12,8 +12,8 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
 )
 
 const (
@@ -111,7 +111,7 @@ func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err erro
 func (t *Topic) ask(ctx context.Context, request func(context.Context, cluster.Broker) error) error {
 	return t.s.retry(ctx, func(ctx context.Context) error {
 		if t.Deleted() {
-			return fmt.Errorf("%s: %w", t.name, logstore.ErrDeleted)
+			return fmt.Errorf("%s: %w", t.name, layout.ErrDeleted)
 		}
 		err := t.s.askAny(ctx, request)
 		if errors.Is(err, cluster.ErrUnknownTopic) {

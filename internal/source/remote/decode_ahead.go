@@ -5,8 +5,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/recycle"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // decodeAhead turns the batches after those of a stream into text, on other cores. It leaves the rest of a run to the
@@ -109,7 +109,7 @@ func (r *run) decode(x *index) {
 }
 
 // add adds the text of a batch. It returns false if the run would get twice its memory, or if the stream would fail at the batch.
-func (r *run) add(f format.Formatter, only *logstore.Selection, recs *batch.Records) bool {
+func (r *run) add(f format.Formatter, only *view.Selection, recs *batch.Records) bool {
 	text, err, most := r.text, error(nil), int(2*r.bytes)
 	if recs.Size() > min(most-len(text), 2*format.MaxUnsplit) || f.CheckSchemas(recs, only.Includes) != nil {
 		return false

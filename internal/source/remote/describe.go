@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"klogfs/internal/base/metric"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 )
 
 // status describes the store. It doesn't ask the cluster.
@@ -94,7 +94,7 @@ func (s *Store) sampleEndpoint(ctx context.Context, sample *activity.Sample) err
 }
 
 // Newest implements source.Sampler.
-func (s *Store) Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error) {
+func (s *Store) Newest(ctx context.Context, tp naming.TopicPartition) ([]activity.Record, error) {
 	p, err := s.partition(ctx, tp)
 	if err != nil {
 		return nil, err

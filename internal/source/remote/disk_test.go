@@ -6,7 +6,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // TestSizeOfTieredLog has a log of 1 GB, of which the leader's disk has only the last batch. Records that are only in tiered
@@ -17,7 +18,7 @@ func TestSizeOfTieredLog(t *testing.T) {
 	c.add(batch.BuilderOptions{}, 1, strings.Repeat("x", valueBytes))
 	c.copies, c.localStart = batches, batches-1
 	p := c.open(t, source.Options{})
-	text := p.text(logstore.FormatValues, logstore.Everything())
+	text := p.text(format.Values, view.Everything())
 	size, err := text.Announce(t.Context())
 	if err != nil || size.Exact || size.Bytes < 2*batches*valueBytes {
 		t.Errorf("got %+v and %v, want more than twice the text's %d bytes", size, err, batches*valueBytes)

@@ -6,7 +6,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
 
@@ -22,7 +22,7 @@ func NewFakeCluster(t *testing.T) FakeCluster { return FakeCluster{newFakeCluste
 func (f FakeCluster) Open(opts source.Options) *Store { return f.c.open(f.t, opts).s }
 
 // Add appends a compressed batch to t-0.
-func (f FakeCluster) Add(records ...logstore.ProducerRecord) {
+func (f FakeCluster) Add(records ...format.ProducerRecord) {
 	b := testbatch.New(f.t, batch.BuilderOptions{Codec: batch.CodecZstd}, func(b *batch.Builder) {
 		for _, r := range records {
 			b.Append(1, r.Key, r.Value, nil)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/view"
 )
 
 // A file shows all that was committed before it was opened, so opening it takes a round trip. What its size and its first read
@@ -25,7 +25,7 @@ const (
 // firstLook brings the ends of the log up to date. It reports whether all that isn't measured is small, and was fetched.
 func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 	p := t.p
-	if t.key.only != logstore.Everything() {
+	if t.key.only != view.Everything() {
 		return false, p.boundsBeside(ctx)
 	}
 	wasKnown := p.state().roundTrip > 0

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
 
@@ -45,7 +45,7 @@ func (f *flight) run() {
 	err := f.begin()
 	for err == nil && len(f.batches) > 0 {
 		err = f.storeFirst()
-		if errors.Is(err, logstore.ErrTooLarge) && !f.w.sequence.isUnconfirmed() {
+		if errors.Is(err, produce.ErrTooLarge) && !f.w.sequence.isUnconfirmed() {
 			err = f.halveFirst(err)
 		}
 	}
@@ -171,7 +171,7 @@ func (f *flight) fail(cause error) {
 		}
 		err = fmt.Errorf("append to %s: %w", f.w.p.Name(), err)
 		inDoubt := slices.Contains(doubtful, r) || f.shared && len(doubtful) > 0
-		if inDoubt && !errors.Is(cause, logstore.ErrDeleted) {
+		if inDoubt && !errors.Is(cause, layout.ErrDeleted) {
 			return unconfirmed(err)
 		}
 		return err

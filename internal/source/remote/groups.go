@@ -12,9 +12,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // Groups returns the names of the consumer groups that have committed offsets, sorted. If some are denied, it returns
@@ -26,7 +27,7 @@ func (s *Store) Groups(ctx context.Context) ([]string, error) {
 
 // groupOffsets returns the offsets that all consumer groups have committed, by group. A user who may describe the
 // cluster sees the names of all groups. If the offsets of some are denied, it returns ErrDenied and the others.
-func (s *Store) groupOffsets(ctx context.Context) (map[string]map[logstore.TopicPartition]int64, error) {
+func (s *Store) groupOffsets(ctx context.Context) (map[string]map[naming.TopicPartition]int64, error) {
 	const atOnce = 100
 	var names []string
 	err := s.retry(ctx, func(ctx context.Context) (err error) {
@@ -39,7 +40,7 @@ func (s *Store) groupOffsets(ctx context.Context) (map[string]map[logstore.Topic
 	slices.Sort(names)
 	names = slices.Compact(names)
 	allowed := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.deniedGroups.get(name) != nil })
-	offsets := map[string]map[logstore.TopicPartition]int64{}
+	offsets := map[string]map[naming.TopicPartition]int64{}
 	for some := range slices.Chunk(allowed, atOnce) {
 		if err := s.addOffsets(ctx, offsets, some...); err != nil {
 			return nil, err
@@ -54,7 +55,7 @@ func (s *Store) groupOffsets(ctx context.Context) (map[string]map[logstore.Topic
 }
 
 // addOffsets adds the offsets of some groups. One denied group fails the whole request, so then it asks for each.
-func (s *Store) addOffsets(ctx context.Context, offsets map[string]map[logstore.TopicPartition]int64, names ...string) error {
+func (s *Store) addOffsets(ctx context.Context, offsets map[string]map[naming.TopicPartition]int64, names ...string) error {
 	all, err := s.commits(ctx, names...)
 	switch {
 	case cluster.LacksACL(err) && len(names) == 1:
@@ -69,7 +70,7 @@ func (s *Store) addOffsets(ctx context.Context, offsets map[string]map[logstore.
 		return nil
 	}
 	for name, commits := range all {
-		offsets[name] = make(map[logstore.TopicPartition]int64, len(commits))
+		offsets[name] = make(map[naming.TopicPartition]int64, len(commits))
 		for tp, c := range commits {
 			offsets[name][tp] = c.Offset
 		}
@@ -77,7 +78,7 @@ func (s *Store) addOffsets(ctx context.Context, offsets map[string]map[logstore.
 	return err
 }
 
-func (s *Store) commits(ctx context.Context, names ...string) (all map[string]map[logstore.TopicPartition]cluster.Commit, err error) {
+func (s *Store) commits(ctx context.Context, names ...string) (all map[string]map[naming.TopicPartition]cluster.Commit, err error) {
 	err = s.retry(ctx, func(ctx context.Context) (err error) {
 		all, err = s.client.Commits(ctx, names...)
 		return err
@@ -87,8 +88,8 @@ func (s *Store) commits(ctx context.Context, names ...string) (all map[string]ma
 
 // Group returns the offsets that a group has committed, or ErrUnknownGroup. A cluster doesn't tell when that was, so
 // their time is that of Open. For a group of another kind, the error also is groups.ErrNotConsumerGroup.
-func (s *Store) Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
-	all := map[logstore.TopicPartition]groups.Committed{}
+func (s *Store) Group(ctx context.Context, name string) (map[naming.TopicPartition]groups.Committed, error) {
+	all := map[naming.TopicPartition]groups.Committed{}
 	if isGroupName(name) {
 		commits, err := s.commits(ctx, name)
 		if err != nil {
@@ -103,11 +104,11 @@ func (s *Store) Group(ctx context.Context, name string) (map[logstore.TopicParti
 	}
 	switch err := s.checkConsumerGroup(ctx, name); {
 	case errors.Is(err, groups.ErrNotConsumerGroup):
-		return nil, fmt.Errorf("%q: %w: %w", name, logstore.ErrUnknownGroup, err)
+		return nil, fmt.Errorf("%q: %w: %w", name, groups.ErrUnknownGroup, err)
 	case err != nil:
 		return nil, fmt.Errorf("group %q: %w", name, err)
 	}
-	return nil, fmt.Errorf("%q: %w", name, logstore.ErrUnknownGroup)
+	return nil, fmt.Errorf("%q: %w", name, groups.ErrUnknownGroup)
 }
 
 // checkConsumerGroup returns groups.ErrNotConsumerGroup if a group exists, but doesn't commit offsets. Asked for its
@@ -132,7 +133,7 @@ func (s *Store) checkConsumerGroup(ctx context.Context, name string) error {
 func isGroupName(name string) bool { return name == "" || groups.ValidateName(name) == nil }
 
 // Members returns which running consumer of a group reads each partition.
-func (s *Store) Members(ctx context.Context, group string) (members map[logstore.TopicPartition]cluster.Member, err error) {
+func (s *Store) Members(ctx context.Context, group string) (members map[naming.TopicPartition]cluster.Member, err error) {
 	err = s.retry(ctx, func(ctx context.Context) (err error) {
 		members, err = s.client.Members(ctx, group)
 		return err
@@ -143,20 +144,20 @@ func (s *Store) Members(ctx context.Context, group string) (members map[logstore
 // groupState implements source.Abilities.GroupState.
 func (s *Store) groupState(ctx context.Context, group string) (state string, members int, err error) {
 	g, err := s.DescribeGroup(ctx, group)
-	if errors.Is(err, logstore.ErrUnknownGroup) {
+	if errors.Is(err, groups.ErrUnknownGroup) {
 		return "Dead", 0, nil // Kafka's state of a group that doesn't exist
 	}
 	return g.State, len(g.Members), err
 }
 
 // GroupPosition returns the position of a group in a partition.
-func (s *Store) GroupPosition(ctx context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
+func (s *Store) GroupPosition(ctx context.Context, group string, tp naming.TopicPartition) (groups.Position, error) {
 	p, err := s.partition(ctx, tp)
 	if err != nil {
 		return groups.Position{}, err
 	}
 	all, err := s.Group(ctx, group)
-	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, groups.ErrNotConsumerGroup) {
+	if err != nil && !errors.Is(err, groups.ErrUnknownGroup) || errors.Is(err, groups.ErrNotConsumerGroup) {
 		return groups.Position{}, err
 	}
 	var watermark int64
@@ -178,7 +179,7 @@ func (p *Partition) groupOffset(offset int64) cluster.GroupOffset {
 
 // CommitOffsets commits the next offset that a group will read, for each of some partitions. It returns
 // ErrOffsetOutOfRange for an offset past the end of a log, and ErrActiveGroup if the group has members.
-func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[naming.TopicPartition]int64) error {
 	if err := cmp.Or(s.checkWritable(), groups.ValidateName(group)); err != nil || len(offsets) == 0 {
 		return err
 	}
@@ -196,7 +197,7 @@ func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[log
 			return err
 		}
 		if offset < 0 || offset > end {
-			return fmt.Errorf("%d for %s, which ends at %d: %w", offset, tp, end, logstore.ErrOffsetOutOfRange)
+			return fmt.Errorf("%d for %s, which ends at %d: %w", offset, tp, end, partition.ErrOffsetOutOfRange)
 		}
 		all = append(all, p.groupOffset(offset))
 	}
@@ -225,7 +226,7 @@ func (p *Partition) highWatermark(ctx context.Context) (end int64, err error) {
 
 func (s *Store) commit(ctx context.Context, group string, offsets []cluster.GroupOffset) error {
 	err := s.retry(ctx, func(ctx context.Context) error { return s.client.CommitOffsets(ctx, group, offsets) })
-	if errors.Is(err, logstore.ErrUnknownGroup) {
+	if errors.Is(err, groups.ErrUnknownGroup) {
 		err = cmp.Or(s.checkConsumerGroup(ctx, group), err)
 	}
 	if err != nil {
@@ -236,14 +237,14 @@ func (s *Store) commit(ctx context.Context, group string, offsets []cluster.Grou
 
 // DeleteOffsets deletes the offsets that a group has committed for some partitions, or the group if none is given. If
 // there is no offset for one of them, it returns ErrUnknownGroup and deletes nothing.
-func (s *Store) DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error {
+func (s *Store) DeleteOffsets(ctx context.Context, group string, partitions ...naming.TopicPartition) error {
 	all, err := s.Group(ctx, group)
 	if err = cmp.Or(s.checkWritable(), err); err != nil {
 		return err
 	}
 	for _, tp := range partitions {
 		if _, ok := all[tp]; !ok {
-			return fmt.Errorf("%s of %q: %w", tp, group, logstore.ErrUnknownGroup)
+			return fmt.Errorf("%s of %q: %w", tp, group, groups.ErrUnknownGroup)
 		}
 	}
 	return s.retry(ctx, func(ctx context.Context) error {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 )
 
 // denying is a fakeCluster that lists three groups, but denies the offsets of one.
@@ -21,14 +21,14 @@ type denying struct {
 
 func (*denying) Groups(context.Context) ([]string, error) { return []string{"a", "secret", "z"}, nil }
 
-func (c *denying) Commits(_ context.Context, names ...string) (map[string]map[logstore.TopicPartition]cluster.Commit, error) {
+func (c *denying) Commits(_ context.Context, names ...string) (map[string]map[naming.TopicPartition]cluster.Commit, error) {
 	if slices.Contains(names, "secret") {
 		c.denials++
 		return nil, cluster.ErrDenied
 	}
-	all := map[string]map[logstore.TopicPartition]cluster.Commit{}
+	all := map[string]map[naming.TopicPartition]cluster.Commit{}
 	for _, name := range names {
-		all[name] = map[logstore.TopicPartition]cluster.Commit{{Topic: "t"}: {Offset: 7}}
+		all[name] = map[naming.TopicPartition]cluster.Commit{{Topic: "t"}: {Offset: 7}}
 	}
 	return all, nil
 }

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 // cursor is a place in a text.
@@ -23,14 +23,14 @@ type cursor struct {
 type indexKey struct {
 	partition uint32
 	format    format.Formatter
-	only      logstore.Selection
+	only      view.Selection
 }
 
 // index knows the offsets at some positions of a text. It grows while the text is read or measured.
 type index struct {
 	p      *Partition
 	format format.Formatter
-	only   logstore.Selection
+	only   view.Selection
 	// first is the offset where the text begins.
 	first int64
 	// These tell when the index was begun.
@@ -54,7 +54,7 @@ type index struct {
 	count   recordCount
 }
 
-func (p *Partition) newIndex(f format.Formatter, only logstore.Selection, first int64) *index {
+func (p *Partition) newIndex(f format.Formatter, only view.Selection, first int64) *index {
 	start, log := cursor{offset: first}, p.state()
 	return &index{
 		p: p, format: f, only: only, first: first, begun: time.Now(), history: log.truncation, logEnd: log.end,

@@ -8,7 +8,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 // Log is what a leader says about its log.
@@ -49,7 +49,7 @@ func (s *Store) askLogEnds(ctx context.Context, l *leaderLogs) error {
 
 // LeaderSizes returns the bytes of each partition of some topics on its leader's disk, with one request for each leader. With an
 // error, it returns those that it knows.
-func (s *Store) LeaderSizes(ctx context.Context, has func(topic string) bool) (map[logstore.TopicPartition]int64, error) {
+func (s *Store) LeaderSizes(ctx context.Context, has func(topic string) bool) (map[naming.TopicPartition]int64, error) {
 	var parts []*Partition
 	for _, t := range s.topics(ctx) {
 		if has(t.name) {
@@ -65,7 +65,7 @@ func (s *Store) LeaderSizes(ctx context.Context, has func(topic string) bool) (m
 			l.logs[i].Err = err
 		}
 	})
-	sizes := map[logstore.TopicPartition]int64{}
+	sizes := map[naming.TopicPartition]int64{}
 	var first error
 	for i, log := range logs {
 		first = cmp.Or(first, log.Err)
@@ -125,7 +125,7 @@ func (s *Store) askEnds(ctx context.Context, l *leaderLogs, at int64) ([]cluster
 }
 
 // logSizes returns the sizes of some logs of a broker, or of all. It returns nil if it doesn't tell them.
-func (s *Store) logSizes(ctx context.Context, b cluster.Broker, only ...cluster.Replica) map[logstore.TopicPartition]int64 {
+func (s *Store) logSizes(ctx context.Context, b cluster.Broker, only ...cluster.Replica) map[naming.TopicPartition]int64 {
 	if s.deniedSizes.get(b.Address) != nil {
 		return nil
 	}

@@ -7,32 +7,32 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 )
 
 // describing is a fakeCluster with fixed answers about its logs.
 type describing struct {
 	*fakeCluster
-	ends              map[logstore.TopicPartition]cluster.End
+	ends              map[naming.TopicPartition]cluster.End
 	endsErr, sizesErr error
 	sizeRequests      int
 }
 
-func (c *describing) Ends(context.Context, cluster.Broker, []cluster.Replica, int64) (map[logstore.TopicPartition]cluster.End, error) {
+func (c *describing) Ends(context.Context, cluster.Broker, []cluster.Replica, int64) (map[naming.TopicPartition]cluster.End, error) {
 	return c.ends, c.endsErr
 }
 
-func (c *describing) LogSizes(context.Context, cluster.Broker, ...cluster.Replica) (map[logstore.TopicPartition]int64, error) {
+func (c *describing) LogSizes(context.Context, cluster.Broker, ...cluster.Replica) (map[naming.TopicPartition]int64, error) {
 	if c.sizeRequests++; c.sizesErr != nil {
 		return nil, c.sizesErr
 	}
-	return map[logstore.TopicPartition]int64{{Topic: "t"}: 500}, nil
+	return map[naming.TopicPartition]int64{{Topic: "t"}: 500}, nil
 }
 
 func TestDescribeLogs(t *testing.T) {
-	type ends = map[logstore.TopicPartition]cluster.End
-	tp, failure := logstore.TopicPartition{Topic: "t"}, errors.New("failure")
+	type ends = map[naming.TopicPartition]cluster.End
+	tp, failure := naming.TopicPartition{Topic: "t"}, errors.New("failure")
 	for name, test := range map[string]struct {
 		cluster      describing
 		end, bytes   int64

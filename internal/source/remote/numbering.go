@@ -9,8 +9,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
-	"klogfs/logstore"
 	"klogfs/logstore/shifts"
+	"klogfs/logstore/view"
 )
 
 // recordCount finds out whether the cleaner has removed records. Nothing tells a client when it runs, so the records of a
@@ -93,7 +93,7 @@ func (x *index) counted() shifts.Count {
 }
 
 // isWhole reports whether the text has all records of the log.
-func (x *index) isWhole() bool { return x.only == logstore.Everything() }
+func (x *index) isWhole() bool { return x.only == view.Everything() }
 
 // Numbering is like that of a view.View. It notices a compaction when the text is next read or measured.
 func (t *Text) Numbering(ctx context.Context) (uint64, error) {

@@ -11,15 +11,17 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/textfile"
+	"klogfs/logstore/txn"
+	"klogfs/logstore/view"
 )
 
 // numbering returns the numbering of a text, as a stat finds it without measuring a long one.
-func numbering(t *testing.T, p *Partition, only logstore.Selection) uint64 {
+func numbering(t *testing.T, p *Partition, only view.Selection) uint64 {
 	t.Helper()
 	timelimit.Sleep(t.Context(), compactedAge)
-	text := p.text(logstore.FormatValues, only)
+	text := p.text(format.Values, only)
 	if _, err := text.Announce(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +38,7 @@ func TestNumberingAfterElection(t *testing.T) {
 	for _, mounted := range []bool{true, false} {
 		fixture.Synctest(t, func(t *testing.T) {
 			c, opts := newFakeCluster(), source.Options{HistoryDir: t.TempDir()}
-			all, early := logstore.Everything(), offsets(0, 30)
+			all, early := view.Everything(), offsets(0, 30)
 			c.fill(10, 10)
 			p := c.open(t, opts)
 			old, kept := numbering(t, p, all), numbering(t, p, early)
@@ -67,7 +69,7 @@ func TestNumberingAfterElection(t *testing.T) {
 func TestNumberingOfLongText(t *testing.T) {
 	for _, mounted := range []bool{true, false} {
 		fixture.Synctest(t, func(t *testing.T) {
-			c, opts, all := newFakeCluster(), source.Options{HistoryDir: t.TempDir()}, logstore.Everything()
+			c, opts, all := newFakeCluster(), source.Options{HistoryDir: t.TempDir()}, view.Everything()
 			c.config["cleanup.policy"] = "compact"
 			end := int64(len(c.fill(400, 100)))
 			p := c.open(t, opts)
@@ -81,7 +83,7 @@ func TestNumberingOfLongText(t *testing.T) {
 				if numbering(t, p, all) != old {
 					t.Fatal("the numbering has changed before the text was read")
 				}
-				r := p.Select(logstore.FormatValues, all).Open()
+				r := p.Select(format.Values, all).Open()
 				defer r.Close()
 				text, _, err := r.ReadText(t.Context(), end, 1<<20)
 				return string(text), err
@@ -105,10 +107,10 @@ func TestNumberingWithAbortedRecords(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		committed, uncommitted := source.Options{HistoryDir: t.TempDir()}, source.Options{}
-		uncommitted.Isolation = logstore.ReadUncommitted
+		uncommitted.Isolation = txn.ReadUncommitted
 		text := c.fill(100, 1000)
-		plain := numbering(t, c.open(t, uncommitted), logstore.Everything())
-		if numbering(t, c.open(t, committed), logstore.Everything()) != plain {
+		plain := numbering(t, c.open(t, uncommitted), view.Everything())
+		if numbering(t, c.open(t, committed), view.Everything()) != plain {
 			t.Error("without transactions, the isolation levels have different numberings")
 		}
 		c.aborted = []cluster.Aborted{{ProducerID: 1, FirstOffset: c.end()}}
@@ -116,7 +118,7 @@ func TestNumberingWithAbortedRecords(t *testing.T) {
 		c.add(batch.BuilderOptions{Producer: &batch.Producer{ID: 1}, Transactional: true, Control: true}, 1, "abort")
 		c.fill(100, 1000)
 		p := c.open(t, committed)
-		all := p.text(logstore.FormatValues, logstore.Everything())
+		all := p.text(format.Values, view.Everything())
 		f := textfile.OpenText(all)
 		defer f.Close()
 		if _, err := f.SizeContext(t.Context()); err != nil {
@@ -130,7 +132,7 @@ func TestNumberingWithAbortedRecords(t *testing.T) {
 		if first == plain && !errors.Is(err, syscall.ESTALE) {
 			t.Errorf("with the old numbering, a read behind the aborted record returns %v", err)
 		}
-		if numbering(t, p, logstore.Everything()) == plain || numbering(t, c.open(t, committed), logstore.Everything()) == plain {
+		if numbering(t, p, view.Everything()) == plain || numbering(t, c.open(t, committed), view.Everything()) == plain {
 			t.Error("the text without the aborted record has the old numbering")
 		}
 	})

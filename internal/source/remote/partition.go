@@ -15,6 +15,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -34,7 +35,7 @@ type Partition struct {
 
 	s     *Store
 	topic *Topic
-	tp    logstore.TopicPartition
+	tp    naming.TopicPartition
 	id    uint32
 
 	// These are guarded by catalog.mu.
@@ -85,7 +86,7 @@ type logState struct {
 }
 
 func newPartition(t *Topic, number int32, id uint32) *Partition {
-	p := &Partition{s: t.s, topic: t, tp: logstore.TopicPartition{Topic: t.name, Partition: number}, id: id, leader: cluster.Leader{ID: -1, Epoch: -1}}
+	p := &Partition{s: t.s, topic: t, tp: naming.TopicPartition{Topic: t.name, Partition: number}, id: id, leader: cluster.Leader{ID: -1, Epoch: -1}}
 	p.log = logState{epoch: -1, grown: t.s.started, truncation: &partition.Truncation{}}
 	p.savedHistory = sync.OnceValue(p.readHistory)
 	p.Formatters = format.NewFormatters(p.tp, t.s.opts.Schemas)
@@ -98,7 +99,7 @@ func newPartition(t *Topic, number int32, id uint32) *Partition {
 func (p *Partition) Name() string { return p.tp.String() }
 
 // TopicPartition returns the topic and the number.
-func (p *Partition) TopicPartition() logstore.TopicPartition { return p.tp }
+func (p *Partition) TopicPartition() naming.TopicPartition { return p.tp }
 
 // ID is unique among all partitions that the store has known.
 func (p *Partition) ID() uint32 { return p.id }
@@ -159,7 +160,7 @@ func (l *logState) noteRate(bytes int64, took time.Duration) {
 
 func (p *Partition) checkExists() error {
 	if p.Deleted() {
-		return fmt.Errorf("%s: %w", p.Name(), logstore.ErrDeleted)
+		return fmt.Errorf("%s: %w", p.Name(), layout.ErrDeleted)
 	}
 	return nil
 }
@@ -335,7 +336,7 @@ func (p *Partition) DeleteRecords(ctx context.Context, before int64) (start int6
 		return err
 	})
 	if errors.Is(err, cluster.ErrPolicy) {
-		err = logstore.ErrNotDeletable
+		err = partition.ErrNotDeletable
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", p.Name(), err)

@@ -15,7 +15,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
 
@@ -45,7 +45,7 @@ func TestBatchesInFlight(t *testing.T) {
 			lines, text := longLines(fmt.Sprint(round), 1+round%12)
 			before := len(c.log)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+fixture.SharedRand.IntN(120))*time.Millisecond)
-			n, err := produce.NewLineWriter(p, logstore.FormatValues).WriteContext(ctx, []byte(text))
+			n, err := produce.NewLineWriter(p, format.Values).WriteContext(ctx, []byte(text))
 			cancel()
 			got, counted := c.values()[before:], strings.Count(text[:n], "\n")
 			unconfirmed := errors.Is(err, produce.ErrUnconfirmed)

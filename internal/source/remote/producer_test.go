@@ -19,12 +19,14 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
 
 func write(ctx context.Context, p *Partition, lines string) error {
 	p.Prepare(ctx)
-	_, err := produce.NewLineWriter(p, logstore.FormatValues).WriteContext(ctx, []byte(lines))
+	_, err := produce.NewLineWriter(p, format.Values).WriteContext(ctx, []byte(lines))
 	return err
 }
 
@@ -126,7 +128,7 @@ func TestRepeatedAfterTimeout(t *testing.T) {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			p := c.open(t, source.Options{Timeout: 10 * time.Second})
-			w := produce.NewLineWriter(p, logstore.FormatValues)
+			w := produce.NewLineWriter(p, format.Values)
 			_, first := w.Write([]byte("first\n"))
 			c.change(func() { c.after = failWith(kerr.NetworkException) })
 			for range 2 {
@@ -152,7 +154,7 @@ func TestLoggerAfterTimeout(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		p := c.open(t, source.Options{Timeout: 10 * time.Second})
-		w := produce.NewLineWriter(p, logstore.FormatValues)
+		w := produce.NewLineWriter(p, format.Values)
 		c.change(func() { c.after = failWith(kerr.NetworkException) })
 		_, timeout := w.Write([]byte("doubt\n"))
 		c.change(func() { c.after = nil })
@@ -178,7 +180,7 @@ func TestWriteGoesOn(t *testing.T) {
 		"repeated":      {"one\nAAA", "aaa\nBBB", []string{"aaa\nBBB", "bbb\n"}, []string{"one", "AAAaaa", "BBBbbb"}},
 	} {
 		c := newFakeCluster()
-		w := produce.NewLineWriter(c.open(t, source.Options{}), logstore.FormatValues)
+		w := produce.NewLineWriter(c.open(t, source.Options{}), format.Values)
 		_, first := w.Write([]byte(test.before))
 		c.change(func() { c.before = failWith(cluster.ErrDenied) })
 		_, failed := w.Write([]byte(test.failed))
@@ -196,7 +198,7 @@ func TestWriteGoesOn(t *testing.T) {
 func TestWriteErrors(t *testing.T) {
 	for answer, want := range map[error]error{
 		fmt.Errorf("%w: %w", cluster.ErrTooFewReplicas, kerr.NotEnoughReplicas): source.ErrTooFewReplicas,
-		cluster.ErrDenied: source.ErrDenied, cluster.ErrTooLarge: logstore.ErrTooLarge, cluster.ErrInvalidRecord: logstore.ErrInvalidRecord,
+		cluster.ErrDenied: source.ErrDenied, cluster.ErrTooLarge: produce.ErrTooLarge, cluster.ErrInvalidRecord: config.ErrInvalidRecord,
 	} {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
@@ -224,7 +226,7 @@ func TestRefusedInSharedBatch(t *testing.T) {
 		var wg sync.WaitGroup
 		for _, line := range []string{"a", "b", "bad", "c"} {
 			wg.Go(func() {
-				if err := write(t.Context(), p, line+"\n"); errors.Is(err, logstore.ErrInvalidRecord) != (line == "bad") {
+				if err := write(t.Context(), p, line+"\n"); errors.Is(err, config.ErrInvalidRecord) != (line == "bad") {
 					t.Errorf("write %s: %v", line, err)
 				}
 			})

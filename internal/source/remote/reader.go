@@ -11,7 +11,7 @@ import (
 	"klogfs/internal/base/recycle"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
 
@@ -147,13 +147,13 @@ type Follower struct {
 }
 
 // Follow returns a follower that starts after the last readable record.
-func (p *Partition) Follow(ctx context.Context, f logstore.Format) (source.Follower, error) {
+func (p *Partition) Follow(ctx context.Context, f format.Format) (source.Follower, error) {
 	_, end, err := p.Bounds(ctx)
 	if err != nil {
 		return nil, err
 	}
 	text := &Text{p: p}
-	text.index.Store(p.newIndex(p.Formatter(f), logstore.Everything(), end))
+	text.index.Store(p.newIndex(p.Formatter(f), view.Everything(), end))
 	return &Follower{turn: make(chan struct{}, 1), r: reader{text: text}}, nil
 }
 

@@ -9,9 +9,10 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
+	"klogfs/logstore/view"
 )
 
 // scanBytes is the most that is fetched at once while records are searched or measured.
@@ -26,7 +27,7 @@ type Record struct {
 }
 
 func (p *Partition) noRecord(offset int64) error {
-	return fmt.Errorf("offset %d of %s: %w", offset, p.Name(), logstore.ErrNoRecord)
+	return fmt.Errorf("offset %d of %s: %w", offset, p.Name(), layout.ErrNoRecord)
 }
 
 // visit calls f with the records of an extent from one offset up to another, until it returns false. Then visit does, too.
@@ -192,5 +193,5 @@ func (p *Partition) Earliest(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return p.first(ctx, start, end, logstore.Everything().Since)
+	return p.first(ctx, start, end, view.Everything().Since)
 }

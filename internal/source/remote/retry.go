@@ -11,6 +11,11 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
 )
 
 // firstPatience is how long an attempt may take, so that a broker that hangs is given up. Each one that takes longer doubles
@@ -64,7 +69,7 @@ func (s *Store) retry(ctx context.Context, attempt func(context.Context) error) 
 func (s *Store) ended(ctx context.Context, cause error) error {
 	switch {
 	case s.ctx.Err() != nil:
-		return logstore.ErrClosed
+		return layout.ErrClosed
 	case errors.Is(ctx.Err(), context.Canceled):
 		return context.Canceled
 	case cause == nil:
@@ -92,13 +97,13 @@ func (s *Store) keepFresh(ctx context.Context, task *timelimit.Task, maxAge, pat
 
 // storeErrors has the error of a store for some answers of a cluster.
 var storeErrors = []struct{ answer, err error }{
-	{cluster.ErrTooLarge, logstore.ErrTooLarge},
-	{cluster.ErrInvalidRecord, logstore.ErrInvalidRecord},
-	{cluster.ErrInvalidTopic, logstore.ErrInvalidTopic},
-	{cluster.ErrInvalidConfig, logstore.ErrInvalidConfig},
+	{cluster.ErrTooLarge, produce.ErrTooLarge},
+	{cluster.ErrInvalidRecord, config.ErrInvalidRecord},
+	{cluster.ErrInvalidTopic, layout.ErrInvalidTopic},
+	{cluster.ErrInvalidConfig, config.ErrInvalidConfig},
 	{cluster.ErrTopicExists, logstore.ErrTopicExists},
-	{cluster.ErrUnknownGroup, logstore.ErrUnknownGroup},
-	{cluster.ErrOutOfRange, logstore.ErrOffsetOutOfRange},
+	{cluster.ErrUnknownGroup, groups.ErrUnknownGroup},
+	{cluster.ErrOutOfRange, partition.ErrOffsetOutOfRange},
 }
 
 // storeError adds the error of a store to an answer of the cluster, if there is one with the same meaning.

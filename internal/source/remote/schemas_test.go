@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
@@ -18,6 +19,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"
+	"klogfs/logstore/view"
 )
 
 // site is a cluster with a registry. The topic t has both the schemas and the records that use them.
@@ -36,7 +38,7 @@ func newSite(t *testing.T, opts source.Options, finders ...registry.Finder) *sit
 	s.registry.ReadFrom(source.Schemas(store))
 	t.Cleanup(s.registry.Close)
 	var err error
-	s.p, err = store.Partition(t.Context(), logstore.TopicPartition{Topic: "t"})
+	s.p, err = store.Partition(t.Context(), naming.TopicPartition{Topic: "t"})
 	s.must(err)
 	return s
 }
@@ -51,20 +53,20 @@ func (s *site) must(err error) {
 // register adds an Avro schema of a record with one string, and returns the line of its own record.
 func (s *site) register(id int, field string) string {
 	text := fmt.Sprintf(`{"id":%d,"schema":%q}`, id, `{"type":"record","name":"R","fields":[{"name":"`+field+`","type":"string"}]}`)
-	s.Add(logstore.ProducerRecord{Key: fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"s%d","version":1}`, id), Value: []byte(text)})
+	s.Add(format.ProducerRecord{Key: fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"s%d","version":1}`, id), Value: []byte(text)})
 	return text + "\n"
 }
 
 // value returns a record with a string in Avro.
-func value(id int, s string) logstore.ProducerRecord {
-	return logstore.ProducerRecord{Value: append(binary.AppendVarint(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), int64(len(s))), s...)}
+func value(id int, s string) format.ProducerRecord {
+	return format.ProducerRecord{Value: append(binary.AppendVarint(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), int64(len(s))), s...)}
 }
 
 func line(field, s string) string { return `{"` + field + `":"` + s + `"}` + "\n" }
 
 // open opens the text from an offset on.
 func (s *site) open(f format.Format, from int64) source.TextReader {
-	only := logstore.Everything()
+	only := view.Everything()
 	only.From = from
 	r := s.p.Select(f, only).Open()
 	s.t.Cleanup(r.Close)
@@ -121,12 +123,12 @@ func TestSchemaAppears(t *testing.T) {
 
 // TestRegistryIsAway checks that the format decoded has neither a line nor a size for a record whose schema may come later.
 func TestRegistryIsAway(t *testing.T) {
-	away := func(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
+	away := func(context.Context, schema.ID, naming.TopicPartition) (*schema.Schema, error) {
 		return nil, schema.Unavailable(errors.New("no answer"))
 	}
 	s := newSite(t, source.Options{CacheBytes: 1 << 20}, away)
 	s.Add(value(1, "v"))
-	s.Add(logstore.ProducerRecord{Value: []byte("123456789")})
+	s.Add(format.ProducerRecord{Value: []byte("123456789")})
 	r := s.open(format.Decoded, 0)
 	if size, err := r.SizeContext(t.Context()); !errors.Is(err, schema.ErrUnavailable) {
 		t.Errorf("the size is %d, %v", size, err)
@@ -155,7 +157,7 @@ func TestSchemasInCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, source.Options{CacheBytes: 1 << 20})
 			field := func(id int32) string {
-				found, err := s.registry.Find(schema.ID{Number: id}, logstore.TopicPartition{})
+				found, err := s.registry.Find(schema.ID{Number: id}, naming.TopicPartition{})
 				if err != nil {
 					return "-"
 				}
@@ -178,7 +180,7 @@ func TestSchemasInCluster(t *testing.T) {
 func TestLongDecodedText(t *testing.T) {
 	s, name := newSite(t, source.Options{CacheBytes: 1 << 20}), strings.Repeat("n", 60_000)
 	s.register(1, name)
-	var records []logstore.ProducerRecord
+	var records []format.ProducerRecord
 	var want strings.Builder
 	for i := range format.MaxBatchText/len(name) + 10 {
 		records = append(records, value(1, fmt.Sprint(i)))

@@ -21,7 +21,8 @@ import (
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/txn"
 )
 
 // Store is a cluster. It is a source.Source and a source.Store.
@@ -156,14 +157,14 @@ func (s *Store) Name() string {
 func (s *Store) Writable() bool { return !s.opts.ReadOnly }
 
 // ReadsCommitted reports whether readers get only committed records.
-func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == logstore.ReadCommitted }
+func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == txn.ReadCommitted }
 
 // SkipsCorrupt reports whether views skip damaged batches.
 func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
 
 func (s *Store) checkWritable() error {
 	if s.opts.ReadOnly {
-		return logstore.ErrReadOnly
+		return partition.ErrReadOnly
 	}
 	return nil
 }

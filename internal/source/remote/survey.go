@@ -9,8 +9,9 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/view"
 )
 
 // surveyPartitions is how many partitions of a topic are surveyed together at most.
@@ -40,7 +41,7 @@ func (p *Partition) neighbors() []*Partition {
 }
 
 func (s *Store) surveyLeader(ctx context.Context, l *leaderLogs) {
-	var sizes map[logstore.TopicPartition]int64
+	var sizes map[naming.TopicPartition]int64
 	var localStarts []cluster.End
 	var wg sync.WaitGroup
 	wg.Go(func() { sizes = s.logSizes(ctx, l.broker, l.replicas...) })
@@ -69,7 +70,7 @@ func (s *Store) listedSize(ctx context.Context, text source.Text) (int64, bool) 
 	t := text.(sourceText)
 	p := t.p
 	_, isIndexed := s.indexes.Get(t.key)
-	if isIndexed || t.key.only != logstore.Everything() || !p.state().disk.isMedium() {
+	if isIndexed || t.key.only != view.Everything() || !p.state().disk.isMedium() {
 		return 0, false
 	}
 	if time.Since(p.state().disk.asked) > endAge {

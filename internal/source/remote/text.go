@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
@@ -42,7 +42,7 @@ func (l *lookup) isCurrent(now logState) bool {
 }
 
 // Select returns the selected records as text.
-func (p *Partition) Select(f logstore.Format, only logstore.Selection) source.Text {
+func (p *Partition) Select(f format.Format, only view.Selection) source.Text {
 	return sourceText{p.text(f, only)}
 }
 
@@ -68,7 +68,7 @@ func isJustAnnounced(text source.Text) bool {
 // Open implements source.Text.
 func (t sourceText) Open() source.TextReader { return source.NewTextReader(textfile.OpenText(t.Text)) }
 
-func (p *Partition) text(f logstore.Format, only logstore.Selection) *Text {
+func (p *Partition) text(f format.Format, only view.Selection) *Text {
 	only.IsStable = false // a leader lets nobody pass an open transaction
 	return &Text{p: p, key: indexKey{p.id, p.Formatter(f), only}}
 }

@@ -16,9 +16,12 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
 	"klogfs/logstore/textfile"
+	"klogfs/logstore/txn"
+	"klogfs/logstore/view"
 )
 
 // lineSize is the length of a line of fakeCluster.fill.
@@ -30,13 +33,13 @@ type file struct {
 	t *testing.T
 }
 
-func openText(t *testing.T, p *Partition, only logstore.Selection) file {
-	r := textfile.OpenText(p.text(logstore.FormatValues, only))
+func openText(t *testing.T, p *Partition, only view.Selection) file {
+	r := textfile.OpenText(p.text(format.Values, only))
 	t.Cleanup(r.Close)
 	return file{r, t}
 }
 
-func openAll(t *testing.T, p *Partition) file { return openText(t, p, logstore.Everything()) }
+func openAll(t *testing.T, p *Partition) file { return openText(t, p, view.Everything()) }
 
 func (f file) size() int64 {
 	f.t.Helper()
@@ -87,7 +90,7 @@ func TestRandomReads(t *testing.T) {
 			}
 			c.add(batch.BuilderOptions{Codec: batch.Codec(random.IntN(5))}, 1, values...)
 		}
-		only := logstore.Everything()
+		only := view.Everything()
 		if c.start = int64(random.IntN(len(lines)/4 + 1)); round%2 == 1 {
 			only.From, only.To = int64(random.IntN(len(lines)/2+1)), int64(len(lines)/2+random.IntN(len(lines)))
 		}
@@ -150,8 +153,8 @@ func testFetchesLittle(t *testing.T) {
 	}
 }
 
-func offsets(from, to int64) logstore.Selection {
-	only := logstore.Everything()
+func offsets(from, to int64) view.Selection {
+	only := view.Everything()
 	only.From, only.To = from, to
 	return only
 }
@@ -173,7 +176,7 @@ func TestTimeRange(t *testing.T) {
 	c.fill(100, 1000)
 	want += c.add(batch.BuilderOptions{}, 550, "late")
 	p := c.open(t, source.Options{CacheBytes: 1 << 30})
-	only := logstore.Everything()
+	only := view.Everything()
 	only.Since, only.Before = 500, 700
 	f := openText(t, p, only)
 	checkText(t, "first line", f.read(0, lineSize), want[:lineSize])
@@ -206,7 +209,7 @@ func TestHistoryChanges(t *testing.T) {
 			checkText(t, name, openAll(t, p).rest(0), old)
 			want := change(c, old)
 			timelimit.Sleep(t.Context(), 5*time.Millisecond)
-			if _, err := p.Locate(t.Context(), 50); errors.Is(err, logstore.ErrNoRecord) == strings.Contains(want, "0000050\n") {
+			if _, err := p.Locate(t.Context(), 50); errors.Is(err, layout.ErrNoRecord) == strings.Contains(want, "0000050\n") {
 				t.Errorf("%s: offset 50: %v", name, err)
 			}
 			f := openAll(t, p)
@@ -225,7 +228,7 @@ func TestTopicCreatedAgain(t *testing.T) {
 		p.s.topics(t.Context()) // so that the cluster counts as unreachable
 		c.change(func() { c.down, c.topicID = false, layout.NewUUID() })
 		timelimit.Sleep(t.Context(), 5*time.Millisecond)
-		if _, err := p.Locate(t.Context(), 5); !errors.Is(err, logstore.ErrDeleted) {
+		if _, err := p.Locate(t.Context(), 5); !errors.Is(err, layout.ErrDeleted) {
 			t.Errorf("a cached record of the old topic: %v", err)
 		}
 		if again, err := p.s.partition(t.Context(), p.tp); err != nil || again.ID() == p.ID() {
@@ -244,7 +247,7 @@ func TestReadersAcrossTruncation(t *testing.T) {
 			tail := openAll(t, p)
 			pos := tail.size()
 			tail.rest(pos - 1000)
-			follower, err := p.Follow(t.Context(), logstore.FormatValues)
+			follower, err := p.Follow(t.Context(), format.Values)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -310,7 +313,7 @@ func TestAbortedTransactions(t *testing.T) {
 	want += c.add(of(1, false), 3, "committed after")
 	c.add(of(1, true), 3, "commit")
 	c.aborted = []cluster.Aborted{{ProducerID: 1, FirstOffset: 2}}
-	p := c.open(t, source.Options{Options: logstore.Options{Isolation: logstore.ReadCommitted}, CacheBytes: 1 << 20})
+	p := c.open(t, source.Options{Options: logstore.Options{Isolation: txn.ReadCommitted}, CacheBytes: 1 << 20})
 	checkText(t, "values", openAll(t, p).rest(0), want)
 	latest, err1 := p.Latest(t.Context())
 	since, err2 := p.OffsetForTime(t.Context(), 2)

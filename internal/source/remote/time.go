@@ -11,14 +11,15 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 // OffsetForTime returns the offset of the first record at or after a time in milliseconds since 1970, or ErrNoRecord.
 func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
 	offset, err := p.anyOffsetForTime(ctx, timestamp)
 	if err == nil && p.s.ReadsCommitted() && timestamp >= 0 {
-		return p.first(ctx, offset, logstore.Everything().To, timestamp)
+		return p.first(ctx, offset, view.Everything().To, timestamp)
 	}
 	return offset, err
 }
@@ -31,9 +32,9 @@ func (p *Partition) anyOffsetForTime(ctx context.Context, timestamp int64) (int6
 	case err != nil:
 		return 0, err
 	case offset < 0:
-		return 0, fmt.Errorf("time %d of %s: %w", timestamp, p.Name(), logstore.ErrNoRecord)
+		return 0, fmt.Errorf("time %d of %s: %w", timestamp, p.Name(), layout.ErrNoRecord)
 	case timestamp < 0: // the leader may name the start of an empty log
-		return p.first(ctx, offset, logstore.Everything().To, timestamp)
+		return p.first(ctx, offset, view.Everything().To, timestamp)
 	}
 	return offset, nil
 }
@@ -114,7 +115,7 @@ func (p *Partition) searchOverlooked(ctx context.Context, timestamp int64) (int6
 // firstOr is like first, but returns another offset in place of ErrNoRecord.
 func (p *Partition) firstOr(ctx context.Context, from, to, since, otherwise int64) (int64, error) {
 	offset, err := p.first(ctx, from, to, since)
-	if errors.Is(err, logstore.ErrNoRecord) {
+	if errors.Is(err, layout.ErrNoRecord) {
 		return otherwise, nil
 	}
 	return offset, err

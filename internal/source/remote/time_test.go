@@ -12,9 +12,10 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/txn"
 )
 
@@ -60,7 +61,7 @@ func (c *searchedCluster) ListOffset(ctx context.Context, r cluster.Replica, at 
 	return offset, timestamp, err
 }
 
-func (c *searchedCluster) Ends(ctx context.Context, _ cluster.Broker, all []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error) {
+func (c *searchedCluster) Ends(ctx context.Context, _ cluster.Broker, all []cluster.Replica, at int64) (map[naming.TopicPartition]cluster.End, error) {
 	offset, timestamp, err := c.ListOffset(ctx, all[0], at)
 	return forEach(all, cluster.End{Offset: offset, Timestamp: timestamp, Err: err}), nil
 }
@@ -82,7 +83,7 @@ func (c *searchedCluster) open(t *testing.T, isolation txn.Isolation) []*Partiti
 func checkSearch(t *testing.T, p *Partition, timestamp, want int64) {
 	t.Helper()
 	got, err := p.OffsetForTime(t.Context(), timestamp)
-	if errors.Is(err, logstore.ErrNoRecord) {
+	if errors.Is(err, layout.ErrNoRecord) {
 		got, err = -1, nil
 	}
 	if got != want || err != nil {
@@ -107,7 +108,7 @@ func TestOverlookedRecords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
-				for _, isolation := range []txn.Isolation{logstore.ReadUncommitted, logstore.ReadCommitted} {
+				for _, isolation := range []txn.Isolation{txn.ReadUncommitted, txn.ReadCommitted} {
 					c := newSearchedCluster(3)
 					c.emptiedAt = 2000
 					prepare(c)
@@ -149,7 +150,7 @@ func TestSkippedTier(t *testing.T) {
 				for _, timestamp := range shape.local {
 					c.add(batch.BuilderOptions{}, timestamp, "local")
 				}
-				p := c.open(t, logstore.ReadUncommitted)[0]
+				p := c.open(t, txn.ReadUncommitted)[0]
 				checkSearch(t, p, 1500, shape.wantLocal)
 				if fetches := p.s.fetches.Load(); fetches > 1 && len(shape.local) > 0 {
 					t.Errorf("%d fetches for a time after the tier", fetches)
@@ -175,7 +176,7 @@ func TestOverlookedAfterSurvey(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
 				c := newSearchedCluster(2)
 				c.emptiedAt = 2000
-				parts := c.open(t, logstore.ReadUncommitted)
+				parts := c.open(t, txn.ReadUncommitted)
 				for _, p := range parts {
 					checkSearch(t, p, 1500, -1)
 				}
@@ -204,7 +205,7 @@ func TestSearchDownloadsNoLog(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
 				cluster := newSearchedCluster(1)
 				c.prepare(cluster)
-				p := cluster.open(t, logstore.ReadUncommitted)[0]
+				p := cluster.open(t, txn.ReadUncommitted)[0]
 				checkSearch(t, p, 1500, c.want)
 				if got := p.s.fetches.Load(); got > c.fetches {
 					t.Errorf("%d fetches, want at most %d", got, c.fetches)
@@ -219,7 +220,7 @@ func TestSearchInOpenTransaction(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newSearchedCluster(1)
 		c.unstable = 10
-		p := c.open(t, logstore.ReadCommitted)[0]
+		p := c.open(t, txn.ReadCommitted)[0]
 		got, err := p.offsetSince(t.Context(), 985)
 		if fetches := p.s.fetches.Load(); got != 990 || err != nil || fetches > 0 {
 			t.Errorf("got %d, %v after %d fetches, want 990 without any", got, err, fetches)
@@ -232,8 +233,8 @@ func TestSearchFailsWithoutLargestTimestamp(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newSearchedCluster(2)
 		c.largestErr = kerr.KafkaStorageError
-		for _, p := range c.open(t, logstore.ReadUncommitted) {
-			if _, err := p.OffsetForTime(t.Context(), 1500); err == nil || errors.Is(err, logstore.ErrNoRecord) {
+		for _, p := range c.open(t, txn.ReadUncommitted) {
+			if _, err := p.OffsetForTime(t.Context(), 1500); err == nil || errors.Is(err, layout.ErrNoRecord) {
 				t.Errorf("%s: got %v, want the leader's error", p.Name(), err)
 			}
 		}
@@ -257,7 +258,7 @@ func TestSearchOfWideTopic(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
 				c := newSearchedCluster(partitions)
 				c.isOld = shape.isOld
-				parts := c.open(t, logstore.ReadUncommitted)
+				parts := c.open(t, txn.ReadUncommitted)
 				var g errgroup.Group
 				g.SetLimit(shape.atOnce)
 				for _, p := range parts {

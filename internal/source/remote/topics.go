@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -24,7 +25,7 @@ func (s *Store) CreateTopic(ctx context.Context, name string, partitions int32, 
 }
 
 // AddPartition adds the next partition to a topic, or creates a topic with one partition.
-func (s *Store) AddPartition(ctx context.Context, tp logstore.TopicPartition) error {
+func (s *Store) AddPartition(ctx context.Context, tp naming.TopicPartition) error {
 	if tp.Partition == 0 {
 		return s.CreateTopic(ctx, tp.Topic, 1, nil)
 	}
@@ -112,7 +113,7 @@ func (s *Store) DeleteTopic(ctx context.Context, name string) error {
 }
 
 // DeletePartition deletes a topic that has only this partition. Kafka can't delete other partitions.
-func (s *Store) DeletePartition(ctx context.Context, tp logstore.TopicPartition) error {
+func (s *Store) DeletePartition(ctx context.Context, tp naming.TopicPartition) error {
 	switch _, err := s.find(ctx, tp.Topic, 1); {
 	case err == nil:
 		return fmt.Errorf("%s: %w: Kafka deletes only whole topics: use rmdir topics/%s", tp, source.ErrForbidden, tp.Topic)

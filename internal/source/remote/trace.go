@@ -8,7 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 )
 
 const (
@@ -100,7 +100,7 @@ func (t *trace) search(ctx context.Context, p *Partition, r cluster.Replica, id 
 
 // leaderEnd returns the log end offset, which may be above the high watermark.
 func (p *Partition) leaderEnd(ctx context.Context, r cluster.Replica) (int64, error) {
-	end := p.s.client.LogEnds(ctx, r.Broker, map[logstore.TopicPartition]int32{p.tp: r.LeaderEpoch})[p.tp]
+	end := p.s.client.LogEnds(ctx, r.Broker, map[naming.TopicPartition]int32{p.tp: r.LeaderEpoch})[p.tp]
 	if end.Err == nil && end.Offset < 0 {
 		return 0, fmt.Errorf("%s doesn't tell where the log ends", r.Broker)
 	}

@@ -16,7 +16,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
 
@@ -29,7 +29,7 @@ func datedLine(value string, age time.Duration) string {
 
 func writeDated(ctx context.Context, p *Partition, value string, age time.Duration) error {
 	p.Prepare(ctx)
-	_, err := produce.NewLineWriter(p, logstore.FormatJSONL).WriteContext(ctx, []byte(datedLine(value, age)))
+	_, err := produce.NewLineWriter(p, format.JSONL).WriteContext(ctx, []byte(datedLine(value, age)))
 	return err
 }
 
@@ -140,7 +140,7 @@ func TestUnknownProducerIsNoProof(t *testing.T) {
 func TestRepeatedAfterDays(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
-		w := produce.NewLineWriter(c.open(t, source.Options{Timeout: time.Second}), logstore.FormatValues)
+		w := produce.NewLineWriter(c.open(t, source.Options{Timeout: time.Second}), format.Values)
 		_, first := w.Write([]byte("a\n"))
 		c.change(func() { c.after = failWith(kerr.NetworkException) })
 		_, failed := w.Write([]byte("b\n"))
@@ -220,7 +220,7 @@ func TestForgetfulLeader(t *testing.T) {
 // pipe stores lines of JSON in chunks, of which two are in flight. It returns how many lines are stored, and may be.
 func pipe(t *testing.T, p *Partition, lines []string, perChunk int) (stored, reached int, err error) {
 	p.Prepare(t.Context())
-	w := produce.NewLineWriter(p, logstore.FormatJSONL)
+	w := produce.NewLineWriter(p, format.JSONL)
 	var pipeline produce.Pipeline
 	finishLast, before := func() {}, 0
 	for chunk := range slices.Chunk(lines, perChunk) {

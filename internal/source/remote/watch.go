@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // Watch implements source.Source.
@@ -110,7 +111,7 @@ func (s *Store) updateEnds(ctx context.Context, l *leaderLogs) {
 		if ends[i].Err == nil {
 			ends[i].Err = p.checkNotShorter(ctx, l.replicas[i], before[i].end, ends[i].Offset)
 		}
-		if errors.Is(ends[i].Err, logstore.ErrDeleted) {
+		if errors.Is(ends[i].Err, layout.ErrDeleted) {
 			ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, cluster.ErrAgain)
 		}
 	}

@@ -9,14 +9,16 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
-func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error) {
+func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []cluster.Replica, at int64) (map[naming.TopicPartition]cluster.End, error) {
 	end := cluster.End{Err: c.lock(replicas[0])}
 	defer c.mu.Unlock()
 	if end.Offset = c.end() - c.lag; replicas[0].Committed {
@@ -28,10 +30,10 @@ func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []clust
 	if end.Err == nil {
 		end.Err = c.endErr
 	}
-	return map[logstore.TopicPartition]cluster.End{{Topic: "t"}: end}, nil
+	return map[naming.TopicPartition]cluster.End{{Topic: "t"}: end}, nil
 }
 
-func (c *fakeCluster) LogSizes(context.Context, cluster.Broker, ...cluster.Replica) (map[logstore.TopicPartition]int64, error) {
+func (c *fakeCluster) LogSizes(context.Context, cluster.Broker, ...cluster.Replica) (map[naming.TopicPartition]int64, error) {
 	return nil, cluster.ErrDenied
 }
 
@@ -96,7 +98,7 @@ func TestEndsWithOpenTransaction(t *testing.T) {
 	c := newFakeCluster()
 	c.fill(3, 10)
 	c.unstable = 10
-	checkEnd(t, c.open(t, source.Options{Options: logstore.Options{Isolation: logstore.ReadUncommitted}}), 30)
+	checkEnd(t, c.open(t, source.Options{Options: logstore.Options{Isolation: txn.ReadUncommitted}}), 30)
 	p := c.open(t, source.Options{})
 	checkEnd(t, p, 20)
 	if got := p.s.describeLogs(t.Context(), []*Partition{p})[0]; got.End != 30 {

@@ -14,6 +14,9 @@ import (
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 // This file implements source.WholeTopics. It announces no partition's text, which would take round trips and fetches for each.
@@ -51,7 +54,7 @@ func (t *Topic) askBounds(ctx context.Context, parts []*Partition, refreshes boo
 	logs := askLeaders(ctx, parts, t.s.ReadsCommitted(), ask)
 	switch err := metadata.Wait(); {
 	case t.Deleted():
-		return fmt.Errorf("%s: %w", t.name, logstore.ErrDeleted)
+		return fmt.Errorf("%s: %w", t.name, layout.ErrDeleted)
 	case err != nil && !errors.Is(err, logstore.ErrUnknownTopic): // other brokers have it
 		return err
 	case len(t.partitions()) > len(parts):
@@ -75,12 +78,12 @@ func (s *Store) newReader(of source.Partition, caches bool) source.Reader {
 }
 
 // indexOf returns the index of a partition's own text.
-func indexOf(ctx context.Context, log source.Bounds, f logstore.Format, only logstore.Selection) (*index, error) {
+func indexOf(ctx context.Context, log source.Bounds, f format.Format, only view.Selection) (*index, error) {
 	return log.Partition.(*Partition).text(f, only).prepare(ctx, log.Start, log.End)
 }
 
-func offsetsOf(ctx context.Context, log source.Bounds, f logstore.Format, only logstore.Selection) (from, to int64, _ error) {
-	if only == logstore.Everything() {
+func offsetsOf(ctx context.Context, log source.Bounds, f format.Format, only view.Selection) (from, to int64, _ error) {
+	if only == view.Everything() {
 		return log.Start, only.To, nil
 	}
 	x, err := indexOf(ctx, log, f, only)
@@ -90,7 +93,7 @@ func offsetsOf(ctx context.Context, log source.Bounds, f logstore.Format, only l
 	return x.first, x.only.To, nil
 }
 
-func textSize(ctx context.Context, log source.Bounds, f logstore.Format, only logstore.Selection) (int64, error) {
+func textSize(ctx context.Context, log source.Bounds, f format.Format, only view.Selection) (int64, error) {
 	x, err := indexOf(ctx, log, f, only)
 	if err != nil {
 		return 0, err
@@ -128,7 +131,7 @@ func (x *index) sizeBetween(ctx context.Context, from, to int64) (int64, error) 
 	return known.pos, err
 }
 
-func unmeasured(ctx context.Context, logs []source.Bounds, f logstore.Format, only logstore.Selection, _ int64) (sum int64, _ error) {
+func unmeasured(ctx context.Context, logs []source.Bounds, f format.Format, only view.Selection, _ int64) (sum int64, _ error) {
 	indexes := make([]*index, len(logs))
 	g, finding := errgroup.WithContext(ctx)
 	g.SetLimit(4 * fetched.Readers()) // a range of times takes round trips

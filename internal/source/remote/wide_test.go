@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/view"
 )
 
 // wideCluster has a topic whose partitions all have the log of a fakeCluster.
@@ -38,20 +40,20 @@ func (c wideCluster) MetadataOf(ctx context.Context, b cluster.Broker, names []s
 	return m, nil
 }
 
-func forEach[T any](replicas []cluster.Replica, answer T) map[logstore.TopicPartition]T {
-	all := map[logstore.TopicPartition]T{}
+func forEach[T any](replicas []cluster.Replica, answer T) map[naming.TopicPartition]T {
+	all := map[naming.TopicPartition]T{}
 	for _, r := range replicas {
-		all[logstore.TopicPartition{Topic: r.Topic, Partition: r.Number}] = answer
+		all[naming.TopicPartition{Topic: r.Topic, Partition: r.Number}] = answer
 	}
 	return all
 }
 
-func (c wideCluster) Ends(ctx context.Context, _ cluster.Broker, all []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error) {
+func (c wideCluster) Ends(ctx context.Context, _ cluster.Broker, all []cluster.Replica, at int64) (map[naming.TopicPartition]cluster.End, error) {
 	offset, _, err := c.ListOffset(ctx, all[0], at)
 	return forEach(all, cluster.End{Offset: offset, Err: err}), nil
 }
 
-func (c wideCluster) LogSizes(ctx context.Context, _ cluster.Broker, only ...cluster.Replica) (map[logstore.TopicPartition]int64, error) {
+func (c wideCluster) LogSizes(ctx context.Context, _ cluster.Broker, only ...cluster.Replica) (map[naming.TopicPartition]int64, error) {
 	size, err := c.LogSize(ctx, only[0])
 	if err != nil {
 		return nil, err
@@ -139,7 +141,7 @@ func TestOpenSeesChangesAfterSurvey(t *testing.T) {
 					checkText(t, p.Name(), openAll(t, p).rest(0), want)
 				}
 				c.change(func() { c.topicID = layout.NewUUID() })
-				if _, err := openAll(t, parts[0]).SizeContext(t.Context()); !errors.Is(err, logstore.ErrDeleted) {
+				if _, err := openAll(t, parts[0]).SizeContext(t.Context()); !errors.Is(err, layout.ErrDeleted) {
 					t.Errorf("after the topic was created again: %v", err)
 				}
 			})
@@ -162,7 +164,7 @@ func TestLookingFetchesLittle(t *testing.T) {
 		}
 		trips := roundTrips(func() {
 			for _, p := range parts[8:] {
-				size, ok := s.listedSize(t.Context(), p.Select(logstore.FormatValues, logstore.Everything()))
+				size, ok := s.listedSize(t.Context(), p.Select(format.Values, view.Everything()))
 				if !ok || size < 2*int64(len(want)) {
 					t.Errorf("%s is listed with %d, %v", p.Name(), size, ok)
 				}

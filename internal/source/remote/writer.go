@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/segment"
@@ -106,7 +106,7 @@ func (p *Partition) SendBatches(data []byte, batches []segment.Batch, now int64,
 	r.after, _ = after.(*request)
 	switch {
 	case p.s.opts.ReadOnly:
-		r.finish(logstore.ErrReadOnly)
+		r.finish(partition.ErrReadOnly)
 	case len(batches) == 0:
 		r.finish(nil)
 	default:
@@ -133,7 +133,7 @@ func (p *Partition) StoreAgain(ctx context.Context, data []byte, batches []segme
 func (t *Topic) Writable() bool { return t.s.Writable() }
 
 // NewLineWriter implements source.Target.
-func (t *Topic) NewLineWriter(f logstore.Format) source.Writer { return produce.NewLineWriter(t, f) }
+func (t *Topic) NewLineWriter(f format.Format) source.Writer { return produce.NewLineWriter(t, f) }
 
 // NewValueWriter implements source.Target.
 func (t *Topic) NewValueWriter(key []byte) source.ValueWriter { return produce.NewValueWriter(t, key) }
@@ -142,7 +142,7 @@ func (t *Topic) NewValueWriter(key []byte) source.ValueWriter { return produce.N
 func (p *Partition) Writable() bool { return p.s.Writable() }
 
 // NewLineWriter implements source.Target.
-func (p *Partition) NewLineWriter(f logstore.Format) source.Writer {
+func (p *Partition) NewLineWriter(f format.Format) source.Writer {
 	return produce.NewLineWriter(p, f)
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/logstore"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/inventory"
 	"klogfs/logstore/layout"
@@ -47,7 +47,7 @@ func (s *Set) Groups() ([]string, error) {
 	return slices.Compact(names), err
 }
 
-func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, error) {
+func (s *Set) Group(name string) (map[naming.TopicPartition]groups.Committed, error) {
 	if err := s.checkGroupsComplete(); err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 		commits, err = get(name)
 	}
 	if errors.Is(err, groups.ErrUnknownGroup) {
-		commits, err = map[logstore.TopicPartition]groups.Committed{}, nil
+		commits, err = map[naming.TopicPartition]groups.Committed{}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the offsets of group %q: %w", name, err)
@@ -71,7 +71,7 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 	var missing error
 	switch {
 	case log.damage() > 0 && !s.stores[0].AcceptsLoss():
-		commits = map[logstore.TopicPartition]groups.Committed{} // a damaged batch may have a newer commit for each partition
+		commits = map[naming.TopicPartition]groups.Committed{} // a damaged batch may have a newer commit for each partition
 		missing = fmt.Errorf("group %.200q: %w, because %s is damaged: add another broker's disk, "+
 			"or give --accept-loss to use the commits that are left", name, groups.ErrMissingCommits, log.files().TopicPartition())
 	case len(commits) == 0:
@@ -88,7 +88,7 @@ func (s *Set) checkMissing(group string) error {
 	if s.own != nil || s.stores[0].AcceptsLoss() {
 		return nil
 	}
-	t := s.catalog.current.Load().topics[layout.GroupsTopic]
+	t := s.catalog.current.Load().topics[naming.GroupsTopic]
 	if t == nil {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (s *Set) checkMissing(group string) error {
 
 // groupLog returns the partition of __consumer_offsets that has a group's commits, or nil.
 func (s *Set) groupLog(group string) *Log {
-	t := s.Catalog(false).ByName[layout.GroupsTopic]
+	t := s.Catalog(false).ByName[naming.GroupsTopic]
 	if t == nil {
 		return nil
 	}
@@ -116,14 +116,14 @@ func (l *Log) damage() int {
 	return l.files().CorruptBatches()
 }
 
-func (s *Set) Pending(group string) (map[logstore.TopicPartition]bool, error) {
+func (s *Set) Pending(group string) (map[naming.TopicPartition]bool, error) {
 	if s.own == nil {
 		return nil, nil // nobody may ever end them, and consumers would wait forever
 	}
 	return s.own.GroupCoordinator().Pending(group)
 }
 
-func (s *Set) Commit(group string, commits map[logstore.TopicPartition]groups.Committed) error {
+func (s *Set) Commit(group string, commits map[naming.TopicPartition]groups.Committed) error {
 	if s.overlay == nil {
 		return s.stores[0].RecordCommits(group, commits)
 	}

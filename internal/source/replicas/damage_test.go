@@ -12,6 +12,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -267,8 +268,8 @@ func TestLostCommits(t *testing.T) {
 	disk := func(partitions map[int][]byte) string {
 		dir, _ := newReplica(t, 0, 0, 5)
 		for p, log := range partitions {
-			fixture.MkdirAll(t, filepath.Join(dir, fmt.Sprint(layout.GroupsTopic, "-", p)))
-			fixture.WriteFile(t, firstSegment(dir, fmt.Sprint(layout.GroupsTopic, "-", p)), log)
+			fixture.MkdirAll(t, filepath.Join(dir, fmt.Sprint(naming.GroupsTopic, "-", p)))
+			fixture.WriteFile(t, firstSegment(dir, fmt.Sprint(naming.GroupsTopic, "-", p)), log)
 		}
 		return dir
 	}
@@ -285,7 +286,7 @@ func TestLostCommits(t *testing.T) {
 	if _, err := s.Group("a"); err != nil {
 		t.Errorf("in another partition: got %v", err)
 	}
-	if err := s.Commit("b", map[logstore.TopicPartition]groups.Committed{p0: {Offset: 4}}); err != nil {
+	if err := s.Commit("b", map[naming.TopicPartition]groups.Committed{p0: {Offset: 4}}); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := s.Group("b"); got[p0].Offset != 4 || !errors.Is(err, groups.ErrMissingCommits) {

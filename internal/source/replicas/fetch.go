@@ -11,7 +11,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )
@@ -42,7 +41,7 @@ func (l *Log) Fetch(want source.FetchRange) (source.Fetched, error) {
 		}
 	}
 	if want.Offset < r.Start || want.Offset > r.End {
-		return f, fmt.Errorf("%d of %s: %w", want.Offset, r.log.Name(), logstore.ErrOffsetOutOfRange)
+		return f, fmt.Errorf("%d of %s: %w", want.Offset, r.log.Name(), partition.ErrOffsetOutOfRange)
 	}
 	if want.Offset >= to || want.MaxBytes <= 0 && !want.AtLeastOne {
 		return f, nil
@@ -53,7 +52,7 @@ func (l *Log) Fetch(want source.FetchRange) (source.Fetched, error) {
 // fromAny returns the batches of the best replica. If they are damaged or can't be read, it tries the others.
 func (g getter) fromAny(best *replica) (source.Fetched, error) {
 	f, err := g.from(best)
-	if err == nil || errors.Is(err, logstore.ErrOffsetOutOfRange) {
+	if err == nil || errors.Is(err, partition.ErrOffsetOutOfRange) {
 		return f, err
 	}
 	for _, other := range g.others(best) {
@@ -117,7 +116,7 @@ type getter struct {
 // that result for ever.
 func (g *getter) get() error {
 	if g.Offset < g.log.LogStartOffset() { // retention has just deleted it
-		return fmt.Errorf("%d of %s: %w", g.Offset, g.log.Name(), logstore.ErrOffsetOutOfRange)
+		return fmt.Errorf("%d of %s: %w", g.Offset, g.log.Name(), partition.ErrOffsetOutOfRange)
 	}
 	asked := g.Offset
 	segments := g.log.Segments()

@@ -22,6 +22,8 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )
 
@@ -200,7 +202,7 @@ func TestGrowingLog(t *testing.T) {
 	}
 	fixture.Eventually(t, func() bool {
 		_, err := consume(log, 0, 1<<20, false)
-		return errors.Is(err, logstore.ErrOffsetOutOfRange)
+		return errors.Is(err, partition.ErrOffsetOutOfRange)
 	})
 }
 
@@ -212,7 +214,7 @@ func TestAwaitAppend(t *testing.T) {
 	p := teststore.Partition(t, s.stores[0], "p-0")
 	appended := make(chan error, 1)
 	go func() {
-		_, err := p.Append(logstore.ProducerRecord{Value: []byte("second")})
+		_, err := p.Append(format.ProducerRecord{Value: []byte("second")})
 		appended <- err
 	}()
 	s.Await(ctx, []source.SeenEnd{{Log: firstLog(s), End: 1}})

@@ -16,6 +16,7 @@ import (
 	"klogfs/index"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -186,7 +187,7 @@ func (r *replica) stableOffset() (int64, error) {
 func (l *Log) OffsetForTime(at int64) (offset, timestamp int64, err error) {
 	found, err := l.files().AnyOffsetForTime(at)
 	if l.set.skipCorrupt && found.Offset < 0 {
-		return 0, 0, logstore.ErrNoRecord
+		return 0, 0, layout.ErrNoRecord
 	}
 	if l.set.skipCorrupt && found.Offset > 0 && batch.IsCorruption(err) {
 		err = nil

@@ -4,9 +4,9 @@ package replicas
 import (
 	"log/slog"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
-	"klogfs/logstore/layout"
 )
 
 // findMirrors sets mirrors.
@@ -31,7 +31,7 @@ func (l *Log) CheckComplete() error {
 // checkGroupsComplete returns an error if a mirror has never had all commits. A consumer without its commit would skip records.
 func (s *Set) checkGroupsComplete() error {
 	for _, mirror := range s.mirrors {
-		if err := s.checkComplete(mirror, layout.GroupsTopic); err != nil {
+		if err := s.checkComplete(mirror, naming.GroupsTopic); err != nil {
 			return err
 		}
 	}

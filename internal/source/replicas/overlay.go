@@ -14,11 +14,13 @@ import (
 
 	"klogfs/internal/base/system"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 )
@@ -38,7 +40,7 @@ type overlay struct {
 }
 
 type overlayGroup struct {
-	commits map[logstore.TopicPartition]*coordinator.OffsetCommit
+	commits map[naming.TopicPartition]*coordinator.OffsetCommit
 	text    int // the sum of coordinator.CommitText
 }
 
@@ -108,12 +110,12 @@ func (p problems) WithAttrs(attrs []slog.Attr) slog.Handler {
 }
 
 func (o *overlay) load() (err error) {
-	if _, unknown := o.store.Topic(layout.GroupsTopic); unknown != nil {
-		if err := o.store.CreateTopic(layout.GroupsTopic, 0, nil); err != nil {
+	if _, unknown := o.store.Topic(naming.GroupsTopic); unknown != nil {
+		if err := o.store.CreateTopic(naming.GroupsTopic, 0, nil); err != nil {
 			return err
 		}
 	}
-	if o.log, err = o.store.Partition(logstore.TopicPartition{Topic: layout.GroupsTopic}); err != nil {
+	if o.log, err = o.store.Partition(naming.TopicPartition{Topic: naming.GroupsTopic}); err != nil {
 		return err
 	}
 	for r, err := range o.log.Records(0) {
@@ -139,11 +141,11 @@ func (o *overlay) group(name string) overlayGroup {
 func (o *overlay) set(c coordinator.OffsetCommit) {
 	g := o.byName[c.Group]
 	if g == nil {
-		g = &overlayGroup{commits: map[logstore.TopicPartition]*coordinator.OffsetCommit{}}
+		g = &overlayGroup{commits: map[naming.TopicPartition]*coordinator.OffsetCommit{}}
 		o.byName[c.Group] = g
 		o.bytes += coordinator.GroupBytes
 	}
-	tp := logstore.TopicPartition{Topic: c.Topic, Partition: c.Partition}
+	tp := naming.TopicPartition{Topic: c.Topic, Partition: c.Partition}
 	if old := g.commits[tp]; old != nil {
 		o.count(g, old, -1)
 		delete(g.commits, tp)
@@ -166,7 +168,7 @@ func (o *overlay) count(g *overlayGroup, c *coordinator.OffsetCommit, sign int) 
 }
 
 // checkRoom returns coordinator.ErrNoRoom if a group can't add commits. The caller must hold mu.
-func (o *overlay) checkRoom(group string, commits map[logstore.TopicPartition]groups.Committed) error {
+func (o *overlay) checkRoom(group string, commits map[naming.TopicPartition]groups.Committed) error {
 	has := o.group(group)
 	var growth coordinator.Growth
 	for tp, c := range commits {
@@ -183,7 +185,7 @@ func (o *overlay) checkRoom(group string, commits map[logstore.TopicPartition]gr
 	return growth.Check(has.text)
 }
 
-func (o *overlay) commit(group string, topics *source.Catalog, commits map[logstore.TopicPartition]groups.Committed) error {
+func (o *overlay) commit(group string, topics *source.Catalog, commits map[naming.TopicPartition]groups.Committed) error {
 	if err := groups.ValidateName(group); err != nil && group != "" { // a broker takes commits for the empty name
 		return err
 	}
@@ -193,7 +195,7 @@ func (o *overlay) commit(group string, topics *source.Catalog, commits map[logst
 		return fmt.Errorf("commit for group %.200q: %w", group, err)
 	}
 	var changed []coordinator.OffsetCommit
-	var records []logstore.ProducerRecord
+	var records []format.ProducerRecord
 	has := o.group(group)
 	for tp, c := range commits {
 		old := cmp.Or(has.commits[tp], &coordinator.OffsetCommit{})
@@ -210,7 +212,7 @@ func (o *overlay) commit(group string, topics *source.Catalog, commits map[logst
 		now.CommitTimestamp = time.Now().UnixMilli()
 		changed = append(changed, now)
 		if o.log != nil {
-			records = append(records, logstore.ProducerRecord{Timestamp: -1, Key: now.Key(), Value: now.Value()})
+			records = append(records, format.ProducerRecord{Timestamp: -1, Key: now.Key(), Value: now.Value()})
 		}
 	}
 	if len(records) > 0 {
@@ -225,7 +227,7 @@ func (o *overlay) commit(group string, topics *source.Catalog, commits map[logst
 }
 
 // apply replaces the commits of a group by newer ones. It ignores those for a deleted topic with the name of a current one.
-func (o *overlay) apply(group string, topics *source.Catalog, commits map[logstore.TopicPartition]groups.Committed) {
+func (o *overlay) apply(group string, topics *source.Catalog, commits map[naming.TopicPartition]groups.Committed) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for tp, c := range o.group(group).commits {

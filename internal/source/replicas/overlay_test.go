@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
 
@@ -16,7 +16,7 @@ func TestOverlayHasALimit(t *testing.T) {
 	o := newOverlay()
 	o.limit = 100 << 10
 	commit := func(group, metadata int) error {
-		commits := map[logstore.TopicPartition]groups.Committed{p0: {Metadata: strings.Repeat("m", metadata)}}
+		commits := map[naming.TopicPartition]groups.Committed{p0: {Metadata: strings.Repeat("m", metadata)}}
 		return o.commit(fmt.Sprint("g", group), &source.Catalog{}, commits)
 	}
 	fill := func(metadata int) (n int) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -103,7 +104,7 @@ func (o *own) update(c *source.Catalog, name string) {
 		t.ID = derivedID(name)
 	}
 	for number := range len(described.Partitions) {
-		p, err := o.FindPartition(logstore.TopicPartition{Topic: name, Partition: int32(number)})
+		p, err := o.FindPartition(naming.TopicPartition{Topic: name, Partition: int32(number)})
 		if err != nil {
 			break // it has just been deleted
 		}

@@ -40,6 +40,7 @@ import (
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/txn"
 )
 
 // Set is a source.Stored.
@@ -103,7 +104,7 @@ func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err er
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	opts.Isolation = logstore.ReadUncommitted // each client has its own
+	opts.Isolation = txn.ReadUncommitted // each client has its own
 	opts.HasWriter = func(dir string) bool { return status.HasWriter(s.disk, dir) }
 	opts.IndexMemory = max(32<<20/int64(len(stores)), 4<<20)
 	for _, dirs := range stores {

@@ -12,16 +12,18 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 )
 
-var p0 = logstore.TopicPartition{Topic: "p"}
+var p0 = naming.TopicPartition{Topic: "p"}
 
 // newStore returns a closed store, whose partition p-0 has a record. Group g has committed offset 0.
 func newStore(t *testing.T) string {
@@ -100,7 +102,7 @@ func TestDirectoriesThatDontBelongTogether(t *testing.T) {
 
 func commit(t *testing.T, s *Set, offset int64) {
 	t.Helper()
-	if err := s.Commit("g", map[logstore.TopicPartition]groups.Committed{p0: {Offset: offset, LeaderEpoch: 3, Metadata: "note"}}); err != nil {
+	if err := s.Commit("g", map[naming.TopicPartition]groups.Committed{p0: {Offset: offset, LeaderEpoch: 3, Metadata: "note"}}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -141,7 +143,7 @@ func TestStateDirIsForOneTopic(t *testing.T) {
 	state := t.TempDir()
 	s := openSet(t, state, logstore.Options{}, dir)
 	commit(t, s, 3)
-	if _, err := Open([]string{dir}, state, logstore.Options{}); !errors.Is(err, source.ErrStateDir) || !errors.Is(err, logstore.ErrLocked) {
+	if _, err := Open([]string{dir}, state, logstore.Options{}); !errors.Is(err, source.ErrStateDir) || !errors.Is(err, disk.ErrLocked) {
 		t.Errorf("a second user of the state directory: %v", err)
 	}
 	s.Close()

@@ -10,8 +10,10 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
-	"klogfs/logstore"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
 )
 
 // A Rule returns the new offset of a group in a log. The offset may lie outside the log.
@@ -19,7 +21,7 @@ type Rule func(ctx context.Context, at Position) (int64, error)
 
 // Position is where a group is in a log.
 type Position struct {
-	Partition  logstore.TopicPartition
+	Partition  naming.TopicPartition
 	Log        source.Log
 	Start, End int64
 	// Committed is nil if the group has no offset.
@@ -49,7 +51,7 @@ func ShiftBy(n int64) Rule {
 		case n == 0:
 			return at.End, nil
 		}
-		return 0, fmt.Errorf("no committed offset to shift: %w", logstore.ErrUnknownGroup)
+		return 0, fmt.Errorf("no committed offset to shift: %w", groups.ErrUnknownGroup)
 	}
 }
 
@@ -57,7 +59,7 @@ func ShiftBy(n int64) Rule {
 func ToTime(t time.Time) Rule {
 	return func(ctx context.Context, at Position) (int64, error) {
 		offset, err := at.Log.OffsetForTime(ctx, t.UnixMilli())
-		if errors.Is(err, logstore.ErrNoRecord) {
+		if errors.Is(err, layout.ErrNoRecord) {
 			return at.End, nil
 		}
 		return min(offset, at.End), err // the record may have come just now
@@ -68,9 +70,9 @@ func ToTime(t time.Time) Rule {
 type Plan struct {
 	Source source.Source
 	// Moved is called if a rule has chosen an offset outside the log. The plan has the nearest one within it.
-	Moved func(tp logstore.TopicPartition, chosen, nearest int64)
+	Moved func(tp naming.TopicPartition, chosen, nearest int64)
 	// Offsets has the new offsets by group.
-	Offsets map[string]map[logstore.TopicPartition]int64
+	Offsets map[string]map[naming.TopicPartition]int64
 }
 
 // Groups returns the groups of the plan, sorted.
@@ -78,9 +80,9 @@ func (p *Plan) Groups() []string { return slices.Sorted(maps.Keys(p.Offsets)) }
 
 // AddGroup adds a group, and its new offsets in some partitions. If these are nil, they are the ones for which it has
 // committed offsets.
-func (p *Plan) AddGroup(ctx context.Context, group string, partitions []logstore.TopicPartition, rule Rule) error {
+func (p *Plan) AddGroup(ctx context.Context, group string, partitions []naming.TopicPartition, rule Rule) error {
 	committed, err := source.CommittedOffsets(ctx, p.Source, group)
-	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) {
+	if err != nil && !errors.Is(err, groups.ErrUnknownGroup) {
 		return err
 	}
 	if partitions == nil {
@@ -100,11 +102,11 @@ func (p *Plan) AddGroup(ctx context.Context, group string, partitions []logstore
 }
 
 // AddOffset adds one offset of a group.
-func (p *Plan) AddOffset(ctx context.Context, group string, tp logstore.TopicPartition, offset int64) error {
+func (p *Plan) AddOffset(ctx context.Context, group string, tp naming.TopicPartition, offset int64) error {
 	return p.add(ctx, group, tp, Position{}, ToOffset(offset))
 }
 
-func (p *Plan) add(ctx context.Context, group string, tp logstore.TopicPartition, at Position, rule Rule) (err error) {
+func (p *Plan) add(ctx context.Context, group string, tp naming.TopicPartition, at Position, rule Rule) (err error) {
 	at.Partition = tp
 	if at.Log, err = p.Source.Log(ctx, tp); err != nil {
 		return err
@@ -124,12 +126,12 @@ func (p *Plan) add(ctx context.Context, group string, tp logstore.TopicPartition
 	return nil
 }
 
-func (p *Plan) offsetsOf(group string) map[logstore.TopicPartition]int64 {
+func (p *Plan) offsetsOf(group string) map[naming.TopicPartition]int64 {
 	if p.Offsets == nil {
-		p.Offsets = map[string]map[logstore.TopicPartition]int64{}
+		p.Offsets = map[string]map[naming.TopicPartition]int64{}
 	}
 	if p.Offsets[group] == nil {
-		p.Offsets[group] = map[logstore.TopicPartition]int64{}
+		p.Offsets[group] = map[naming.TopicPartition]int64{}
 	}
 	return p.Offsets[group]
 }

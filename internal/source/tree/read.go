@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"klogfs/internal/base/timestamp"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // OpenFile opens a file of a mount. It avoids os.Open, which asks the mount whether the file can be polled.
@@ -65,7 +65,7 @@ func OffsetForTime(dir string, ms int64) (int64, error) {
 	target, err := os.Readlink(filepath.Join(dir, "time", timestamp.Format(ms)))
 	if errors.Is(err, os.ErrNotExist) {
 		if _, err = os.Stat(filepath.Join(dir, "time")); err == nil { // else the partition is gone
-			return 0, logstore.ErrNoRecord
+			return 0, layout.ErrNoRecord
 		}
 	}
 	if err != nil {

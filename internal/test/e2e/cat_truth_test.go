@@ -15,8 +15,9 @@ import (
 	"testing"
 
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // cat runs klogfs cat, and returns its output. It must print no message, and exit with 1 only if it finds nothing.
@@ -56,7 +57,7 @@ func merge[T any](partitions [][]T, timestamp func(T) int64) (all []T) {
 
 // consumed is a record that a consumer got from the broker.
 type consumed struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	fixture.Record
 }
 
@@ -69,7 +70,7 @@ func readTruth(t *testing.T, truth, isolation string) (all [][]consumed) {
 	}
 	for _, file := range slices.Concat(files, legacy) {
 		name := strings.TrimSuffix(strings.TrimSuffix(filepath.Base(file), ".jsonl"), "."+isolation)
-		tp, err := logstore.ParseTopicPartition(fixture.Directory(name))
+		tp, err := layout.ParseTopicPartition(fixture.Directory(name))
 		if err != nil {
 			t.Fatal(err)
 		}

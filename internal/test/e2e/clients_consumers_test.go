@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
 )
 
 // consumers are a group of KIP-848 that reads what the producers write. Two members stay, and a third comes and goes.
@@ -22,17 +22,17 @@ type consumers struct {
 	group string
 
 	mu     sync.Mutex
-	owners map[logstore.TopicPartition]*kgo.Client
+	owners map[naming.TopicPartition]*kgo.Client
 	// next has the offset after the last record that was read, and committed the highest acknowledged commit.
-	next, committed map[logstore.TopicPartition]int64
+	next, committed map[naming.TopicPartition]int64
 }
 
 // consume starts a new group. The result waits until that has read and committed all acknowledged records of flushed, and stops it.
 func (c *clients) consume() (finish func()) {
 	g := &consumers{
 		clients: c, group: fmt.Sprint("readers-", c.next()),
-		owners: map[logstore.TopicPartition]*kgo.Client{},
-		next:   map[logstore.TopicPartition]int64{}, committed: map[logstore.TopicPartition]int64{},
+		owners: map[naming.TopicPartition]*kgo.Client{},
+		next:   map[naming.TopicPartition]int64{}, committed: map[naming.TopicPartition]int64{},
 	}
 	ctx, stop := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
@@ -60,7 +60,7 @@ func (g *consumers) hasCaughtUp() bool {
 	g.clients.mu.Lock()
 	defer g.clients.mu.Unlock()
 	for _, r := range g.acked {
-		if r.offset >= committed[logstore.TopicPartition{Topic: "flushed", Partition: r.partition}] {
+		if r.offset >= committed[naming.TopicPartition{Topic: "flushed", Partition: r.partition}] {
 			return false
 		}
 	}
@@ -145,14 +145,14 @@ func (g *consumers) lost(ctx context.Context, client *kgo.Client, partitions map
 	g.revoked(ctx, client, partitions)
 }
 
-func partitionOf(r *kgo.Record) logstore.TopicPartition {
-	return logstore.TopicPartition{Topic: r.Topic, Partition: r.Partition}
+func partitionOf(r *kgo.Record) naming.TopicPartition {
+	return naming.TopicPartition{Topic: r.Topic, Partition: r.Partition}
 }
 
-func flatten(partitions map[string][]int32) (all []logstore.TopicPartition) {
+func flatten(partitions map[string][]int32) (all []naming.TopicPartition) {
 	for topic, numbers := range partitions {
 		for _, number := range numbers {
-			all = append(all, logstore.TopicPartition{Topic: topic, Partition: number})
+			all = append(all, naming.TopicPartition{Topic: topic, Partition: number})
 		}
 	}
 	return all

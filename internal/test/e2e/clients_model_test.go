@@ -17,9 +17,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/txn"
 )
 
 // clients are idempotent and transactional producers of franz-go, with what the store has told them. The former write to
@@ -203,7 +206,7 @@ func (c *clients) tryToCommit() {
 func (c *clients) verify(dir string, moment int64) (flushed map[string]ackedRecord, whole map[int]*transaction) {
 	t := c.t
 	t.Helper()
-	store := teststore.Open(t, dir, logstore.Options{ReadOnly: true, Isolation: logstore.ReadCommitted})
+	store := teststore.Open(t, dir, logstore.Options{ReadOnly: true, Isolation: txn.ReadCommitted})
 	defer teststore.Close(t, store)
 	flushed, counts := c.read(store)
 	for value, acked := range c.acked {
@@ -226,8 +229,8 @@ func (c *clients) verify(dir string, moment int64) (flushed map[string]ackedReco
 	}
 	for _, id := range transactionalIDs {
 		commits, err := store.Group(id)
-		got, _ := strconv.Atoi(commits[logstore.TopicPartition{Topic: "flushed"}].Metadata) // 0 for none
-		if got != last[id] || err != nil && !errors.Is(err, logstore.ErrUnknownGroup) {
+		got, _ := strconv.Atoi(commits[naming.TopicPartition{Topic: "flushed"}].Metadata) // 0 for none
+		if got != last[id] || err != nil && !errors.Is(err, groups.ErrUnknownGroup) {
 			t.Errorf("%s has the offset of transaction %d, but the records of %d: %v", id, got, last[id], err)
 		}
 	}

@@ -10,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 )
 
 // BenchmarkCleaners compares the cleaners of klogfs and of a broker. In each iteration, both
@@ -85,7 +87,7 @@ func openWithoutCleaner(b *testing.B, dir string) *logstore.Store {
 
 func onlyPartition(b *testing.B, s *logstore.Store) *logstore.Partition {
 	b.Helper()
-	p, err := s.Partition(logstore.TopicPartition{Topic: "c"})
+	p, err := s.Partition(naming.TopicPartition{Topic: "c"})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -123,10 +125,10 @@ func cleanWithBroker(b *testing.B, broker *kafkatest.Broker, end int64) time.Dur
 func appendOrders(b *testing.B, p *logstore.Partition) {
 	const records, keys, perAppend = 2_000_000, 100_000, 10_000
 	random := rand.New(rand.NewPCG(7, 0))
-	var pending []logstore.ProducerRecord
+	var pending []format.ProducerRecord
 	for i := range records {
 		customer, at := random.IntN(keys), 1_750_000_000_000+int64(i)*37
-		pending = append(pending, logstore.ProducerRecord{
+		pending = append(pending, format.ProducerRecord{
 			Timestamp: at, Key: fmt.Appendf(nil, "c%05d", customer),
 			Value: fmt.Appendf(nil, `{"order_id":%d,"customer":"c%05d","sku":"SKU-%04d","qty":%d,"price":%.2f,"ts":%d}`,
 				i, customer, random.IntN(10000), 1+random.IntN(8), random.Float64()*500, at),

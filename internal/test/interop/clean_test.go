@@ -14,9 +14,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/txn"
 )
 
 // cleanedTopics are compacted topics, with the codec of their producer and the number of
@@ -151,7 +154,7 @@ func fixtureRecords(t *testing.T) func() []*kgo.Record {
 	}()
 	var all []*kgo.Record
 	for _, name := range []string{"compacted", "compacted-zstd"} {
-		p, err := s.Partition(logstore.TopicPartition{Topic: name})
+		p, err := s.Partition(naming.TopicPartition{Topic: name})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -245,7 +248,7 @@ func cleanWithKlogfs(t *testing.T, dir string, config map[string]string) map[str
 		if err := s.AlterTopic(topic.name, config); err != nil {
 			t.Fatal(err)
 		}
-		p, err := s.Partition(logstore.TopicPartition{Topic: topic.name})
+		p, err := s.Partition(naming.TopicPartition{Topic: topic.name})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -272,7 +275,7 @@ func cleanedRecords(t *testing.T, dir string) map[string]string {
 // recordsAsJSON returns the records of partition 0 of a topic as lines of JSON, also those of aborted transactions.
 func recordsAsJSON(t testing.TB, dir, topic string) []byte {
 	t.Helper()
-	s, err := logstore.Open([]string{dir}, logstore.Options{ReadOnly: true, Isolation: logstore.ReadUncommitted})
+	s, err := logstore.Open([]string{dir}, logstore.Options{ReadOnly: true, Isolation: txn.ReadUncommitted})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,11 +284,11 @@ func recordsAsJSON(t testing.TB, dir, topic string) []byte {
 			t.Error(err)
 		}
 	}()
-	p, err := s.Partition(logstore.TopicPartition{Topic: topic})
+	p, err := s.Partition(naming.TopicPartition{Topic: topic})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := p.View(logstore.FormatJSONL).Open()
+	r := p.View(format.JSONL).Open()
 	defer r.Close()
 	var text []byte
 	for {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/logstore"
@@ -110,7 +111,7 @@ func TestCommitsWithTopicIDs(t *testing.T) {
 			}
 			got := int64(-1)
 			if all, err := s.Group(group); err == nil {
-				got = all[logstore.TopicPartition{Topic: "t"}].Offset
+				got = all[naming.TopicPartition{Topic: "t"}].Offset
 			}
 			if got != offsets[0] {
 				t.Errorf("%s: klogfs has offset %d for group %s, the broker has %d", when, got, group, offsets[0])

@@ -20,8 +20,8 @@ const (
 	toAbort
 )
 
-// txn is a transaction of a txnStream. It contains the records in [from, to).
-type txn struct {
+// liveTransaction is a transaction of a txnStream. It contains the records in [from, to).
+type liveTransaction struct {
 	from, to int64
 	outcome  outcome
 	// ended is set when records of the producer's next transaction are acknowledged. The
@@ -34,7 +34,7 @@ type txn struct {
 type txnStream struct {
 	stream
 	mu      sync.Mutex
-	txns    []txn
+	txns    []liveTransaction
 	offsets []int64 // offsets of the acknowledged records
 }
 
@@ -72,7 +72,7 @@ func (p *txnStream) runTransaction(c *kgo.Client, sends int, decision outcome) e
 	}
 	p.mu.Lock()
 	from := p.acked.Load()
-	p.txns = append(p.txns, txn{from: from, to: math.MaxInt64})
+	p.txns = append(p.txns, liveTransaction{from: from, to: math.MaxInt64})
 	p.mu.Unlock()
 	for range sends {
 		const perSend = 50
@@ -107,12 +107,12 @@ func (p *txnStream) addResults(results kgo.ProduceResults) {
 }
 
 // txnOf returns the transaction that contains record n, or the zero txn.
-func (p *txnStream) txnOf(n int64) txn {
+func (p *txnStream) txnOf(n int64) liveTransaction {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	i := sort.Search(len(p.txns), func(i int) bool { return p.txns[i].to > n })
 	if i == len(p.txns) {
-		return txn{}
+		return liveTransaction{}
 	}
 	return p.txns[i]
 }

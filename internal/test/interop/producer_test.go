@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -38,7 +39,7 @@ func TestProducerGoesOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := s.Partition(logstore.TopicPartition{Topic: "p"})
+	p, err := s.Partition(naming.TopicPartition{Topic: "p"})
 	if err != nil {
 		t.Fatal(err)
 	}

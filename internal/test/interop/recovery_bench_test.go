@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -69,7 +70,7 @@ func makeLog(b *testing.B, dir string) int64 {
 	if err := s.CreateTopic("r", 1, map[string]string{"segment.bytes": "134217728"}); err != nil {
 		b.Fatal(err)
 	}
-	p, err := s.Partition(logstore.TopicPartition{Topic: "r"})
+	p, err := s.Partition(naming.TopicPartition{Topic: "r"})
 	if err != nil {
 		b.Fatal(err)
 	}

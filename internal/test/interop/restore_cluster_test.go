@@ -25,6 +25,8 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/record"
+	"klogfs/logstore/txn"
 )
 
 // restoreProperties are those of the clusters before and after a restore.
@@ -262,7 +264,7 @@ func (r *restored) checkCluster(lost *lostCluster) {
 	if config := r.config("none"); config["segment.bytes"] != "1048576" {
 		t.Errorf("none has the configuration %v, which lacks a value from the old brokers", config)
 	}
-	backup := teststore.Open(t, lost.mirror, logstore.Options{Isolation: logstore.ReadUncommitted})
+	backup := teststore.Open(t, lost.mirror, logstore.Options{Isolation: txn.ReadUncommitted})
 	for _, p := range backup.Partitions() {
 		if topic := p.TopicPartition().Topic; !strings.HasPrefix(topic, "__") && topic != "table" {
 			r.compareLog(p)
@@ -294,7 +296,7 @@ func (r *restored) checkCluster(lost *lostCluster) {
 func (r *restored) compareLog(p *logstore.Partition) {
 	t, tp := r.t, p.TopicPartition()
 	var want, values bytes.Buffer
-	var records []logstore.Record
+	var records []record.Record
 	for record, err := range p.Records(0) {
 		if err != nil {
 			t.Fatal(err)
@@ -311,7 +313,7 @@ func (r *restored) compareLog(p *logstore.Partition) {
 	if tp.Topic == "short" && len(records) == 0 { // retention has overtaken the mirror
 		return
 	}
-	for _, record := range []logstore.Record{records[len(records)/3], records[len(records)-1]} {
+	for _, record := range []record.Record{records[len(records)/3], records[len(records)-1]} {
 		checkEqual(t, fmt.Sprint(tp, " at offset ", record.Offset),
 			r.kcat(tp.Topic, tp.Partition, append(uncommitted, "-c", "1", "-o", fmt.Sprint(record.Offset))...), append(record.Value, '\n'))
 		first, err := p.OffsetForTime(record.Timestamp)

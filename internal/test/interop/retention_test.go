@@ -13,9 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // retentionCases have a topic, the ages of its records in milliseconds, and the configuration
@@ -66,7 +68,7 @@ func TestRetentionIsKafkas(t *testing.T) {
 		if err := s.CreateTopic(r.topic, 1, config); err != nil {
 			t.Fatal(err)
 		}
-		p, err := s.Partition(logstore.TopicPartition{Topic: r.topic})
+		p, err := s.Partition(naming.TopicPartition{Topic: r.topic})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +78,7 @@ func TestRetentionIsKafkas(t *testing.T) {
 			if err := client.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := p.Append(logstore.ProducerRecord{Timestamp: now - age, Value: value}); err != nil {
+			if _, err := p.Append(format.ProducerRecord{Timestamp: now - age, Value: value}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -135,7 +137,7 @@ func startAfterDeletion(t *testing.T, b *kafkatest.Broker, admin *kadm.Client) {
 	}
 	want := map[string]int64{"rolled": 1, "cut": 4}
 	for topic, before := range want {
-		p, err := s.Partition(logstore.TopicPartition{Topic: topic})
+		p, err := s.Partition(naming.TopicPartition{Topic: topic})
 		if err != nil {
 			t.Fatal(err)
 		}

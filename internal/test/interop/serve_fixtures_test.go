@@ -10,15 +10,15 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/internal/test/teststore"
-	"klogfs/logstore"
 )
 
 // answer is what a real broker has sent for a partition of the fixtures.
 type answer struct {
-	logstore.TopicPartition
+	naming.TopicPartition
 	records []fixture.Record
 }
 

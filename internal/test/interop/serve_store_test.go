@@ -17,13 +17,14 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
+	"klogfs/logstore/format"
 	"klogfs/logstore/txnstate"
 )
 
@@ -74,12 +75,12 @@ func commitHalf(t *testing.T, dir, id string) {
 	t.Helper()
 	store := teststore.Open(t, dir, logstore.Options{})
 	defer teststore.Close(t, store)
-	log := teststore.Partition(t, store, layout.TransactionsTopic+"-0")
+	log := teststore.Partition(t, store, naming.TransactionsTopic+"-0")
 	states, err := txnstate.ReadStates(log.Files(), func(err error) { t.Error(err) })
 	s := states[id]
 	s.Status = coordinator.PrepareCommit
 	value, invalid := s.Value()
-	_, appended := log.Append(logstore.ProducerRecord{Key: coordinator.TransactionalIDKey(id), Value: value})
+	_, appended := log.Append(format.ProducerRecord{Key: coordinator.TransactionalIDKey(id), Value: value})
 	if err := errors.Join(err, invalid, appended, teststore.Partition(t, store, "a-0").Files().EndTransaction(s.ProducerID, s.Epoch, batch.ControlCommit)); err != nil {
 		t.Fatal(err)
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
-	"klogfs/logstore/layout"
 )
 
 const (
@@ -153,7 +153,7 @@ func (h *handover) checkListed(c *kafkaClient) {
 // __consumer_offsets, and so is the referee of the records that klogfs serve writes.
 func (r *restored) startInPlaceOf(t *testing.T, store, addr string) {
 	t.Helper()
-	name := layout.TopicPartition{Topic: layout.GroupsTopic, Partition: verbatimPartition}.String()
+	name := naming.TopicPartition{Topic: naming.GroupsTopic, Partition: verbatimPartition}.String()
 	target := filepath.Join(r.dirs[0], name)
 	if err := errors.Join(os.RemoveAll(target), os.CopyFS(target, os.DirFS(filepath.Join(store, name)))); err != nil {
 		t.Fatal(err)

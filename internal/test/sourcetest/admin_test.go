@@ -3,14 +3,18 @@ package sourcetest
 import (
 	"errors"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 func testTopics(s *site) {
-	s.fails(s.CreateTopic(s.ctx, "a/b", 1, nil), logstore.ErrInvalidTopic)
-	s.fails(s.CreateTopic(s.ctx, s.topic, 1, map[string]string{"retention.ms": "soon"}), logstore.ErrInvalidConfig)
+	s.fails(s.CreateTopic(s.ctx, "a/b", 1, nil), layout.ErrInvalidTopic)
+	s.fails(s.CreateTopic(s.ctx, s.topic, 1, map[string]string{"retention.ms": "soon"}), config.ErrInvalidConfig)
 	is(s, false)(s.listed(s.TopicNames(s.ctx)))
 
 	s.create(2)
@@ -36,8 +40,8 @@ func testConfig(s *site) {
 	s.create(1)
 	valid, invalid := values{"flush.ms": "7"}, values{"flush.ms": "7", "segment.ms": "soon"}
 	s.must(s.CheckConfig(s.ctx, s.topic, valid))
-	s.fails(s.CheckConfig(s.ctx, s.topic, invalid), logstore.ErrInvalidConfig)
-	s.fails(s.Configure(s.ctx, s.topic, invalid), logstore.ErrInvalidConfig)
+	s.fails(s.CheckConfig(s.ctx, s.topic, invalid), config.ErrInvalidConfig)
+	s.fails(s.Configure(s.ctx, s.topic, invalid), config.ErrInvalidConfig)
 	is(s, values{"retention.ms": "-1"})(s.TopicConfig(s.ctx, s.topic))
 
 	s.must(s.Configure(s.ctx, s.topic, valid))
@@ -55,7 +59,7 @@ func testUnknownTopic(s *site) {
 	s.fails(errorOf(s.Log(s.ctx, s.tp(1))), logstore.ErrUnknownTopic)
 	change := map[string]string{"flush.ms": "7"}
 	for i, name := range []string{s.topic + "-missing", "..", "../" + s.topic} {
-		tp := logstore.TopicPartition{Topic: name}
+		tp := naming.TopicPartition{Topic: name}
 		for call, err := range map[string]error{
 			"Topic":           errorOf(s.Topic(s.ctx, name)),
 			"TopicConfig":     errorOf(s.TopicConfig(s.ctx, name)),
@@ -67,23 +71,23 @@ func testUnknownTopic(s *site) {
 			"Newest":          errorOf(s.Newest(s.ctx, tp)),
 			"CommitOffsets":   s.CommitOffsets(s.ctx, s.topic, offsets{tp: 0}),
 		} {
-			if !errors.Is(err, logstore.ErrUnknownTopic) && (i == 0 || !errors.Is(err, logstore.ErrInvalidTopic)) {
+			if !errors.Is(err, logstore.ErrUnknownTopic) && (i == 0 || !errors.Is(err, layout.ErrInvalidTopic)) {
 				s.t.Errorf("%s of %s: %v", call, name, err)
 			}
 		}
 	}
 }
 
-type offsets = map[logstore.TopicPartition]int64
+type offsets = map[naming.TopicPartition]int64
 
 func testGroups(s *site) {
 	s.create(2)
 	s.produce(0, 1, 2, 3)
 	group := s.topic
 	committed := func(group string) (offsets, error) { return source.CommittedOffsets(s.ctx, s, group) }
-	s.fails(errorOf(committed(group)), logstore.ErrUnknownGroup)
-	s.fails(s.DeleteOffsets(s.ctx, group), logstore.ErrUnknownGroup)
-	s.fails(s.CommitOffsets(s.ctx, group, offsets{s.tp(0): 4}), logstore.ErrOffsetOutOfRange)
+	s.fails(errorOf(committed(group)), groups.ErrUnknownGroup)
+	s.fails(s.DeleteOffsets(s.ctx, group), groups.ErrUnknownGroup)
+	s.fails(s.CommitOffsets(s.ctx, group, offsets{s.tp(0): 4}), partition.ErrOffsetOutOfRange)
 	is(s, false)(s.listed(s.Groups(s.ctx)))
 
 	for _, group := range []string{group + "/é 100%", group + ".", group} { // as files, they have another order
@@ -96,10 +100,10 @@ func testGroups(s *site) {
 	}
 
 	s.must(s.DeleteOffsets(s.ctx, group, s.tp(1)))
-	s.fails(s.DeleteOffsets(s.ctx, group, s.tp(1)), logstore.ErrUnknownGroup)
+	s.fails(s.DeleteOffsets(s.ctx, group, s.tp(1)), groups.ErrUnknownGroup)
 	is(s, offsets{s.tp(0): 3})(committed(group))
 	s.must(s.DeleteOffsets(s.ctx, group))
-	s.fails(errorOf(committed(group)), logstore.ErrUnknownGroup)
+	s.fails(errorOf(committed(group)), groups.ErrUnknownGroup)
 	is(s, false)(s.listed(s.Groups(s.ctx)))
 }
 
@@ -117,7 +121,7 @@ func testReadOnly(s *site) {
 		"DeleteOffsets": s.DeleteOffsets(s.ctx, s.topic),
 		"DeleteTopic":   s.DeleteTopic(s.ctx, s.topic),
 	} {
-		if !errors.Is(err, logstore.ErrReadOnly) {
+		if !errors.Is(err, partition.ErrReadOnly) {
 			s.t.Errorf("%s: %v", call, err)
 		}
 	}

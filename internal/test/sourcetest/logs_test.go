@@ -9,23 +9,25 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/view"
 )
 
 func testLog(s *site) {
 	s.create(1)
 	log := s.log(0)
 	is(s, [2]int64{0, 0})(s.bounds(0))
-	s.fails(errorOf(log.OffsetForTime(s.ctx, at(0))), logstore.ErrNoRecord)
+	s.fails(errorOf(log.OffsetForTime(s.ctx, at(0))), layout.ErrNoRecord)
 
 	s.produce(0, 10, 30, 20, 40)
 	is(s, [2]int64{0, 4})(s.bounds(0))
 	for timestamp, want := range map[int64]int64{0: 0, at(10): 0, at(10) + 1: 1, at(20): 1, at(40): 3} {
 		is(s, want)(log.OffsetForTime(s.ctx, timestamp))
 	}
-	s.fails(errorOf(log.OffsetForTime(s.ctx, at(40)+1)), logstore.ErrNoRecord)
+	s.fails(errorOf(log.OffsetForTime(s.ctx, at(40)+1)), layout.ErrNoRecord)
 
-	s.fails(errorOf(log.DeleteRecords(s.ctx, 5)), logstore.ErrOffsetOutOfRange)
+	s.fails(errorOf(log.DeleteRecords(s.ctx, 5)), partition.ErrOffsetOutOfRange)
 	is[int64](s, 2)(log.DeleteRecords(s.ctx, 2))
 	is[int64](s, 2)(log.DeleteRecords(s.ctx, 1))
 	is(s, [2]int64{2, 4})(s.bounds(0))
@@ -33,7 +35,7 @@ func testLog(s *site) {
 	is[int64](s, 4)(log.DeleteRecords(s.ctx, -1))
 
 	s.must(s.Configure(s.ctx, s.topic, map[string]string{"cleanup.policy": "compact"}))
-	s.fails(errorOf(log.DeleteRecords(s.ctx, 4)), logstore.ErrNotDeletable)
+	s.fails(errorOf(log.DeleteRecords(s.ctx, 4)), partition.ErrNotDeletable)
 }
 
 // await waits until a watcher shows some logs, in the form "t-0: 1 2; t-1:", and returns them. A source may take some seconds
@@ -58,7 +60,7 @@ func (s *site) await(w source.Watcher, want string) (logs []source.State) {
 
 // read returns the values of a log, with a space before each. It reads the smallest parts.
 func (s *site) read(log source.State) (values string, err error) {
-	d, only := batch.NewDecoding(), logstore.Everything()
+	d, only := batch.NewDecoding(), view.Everything()
 	defer d.Release()
 	only.To = log.End
 	for only.From, err = log.LogStartOffset(s.ctx); err == nil && only.From < only.To; {
@@ -92,7 +94,7 @@ func testWatch(s *site) {
 	s.await(byPattern, "t-0: 1 2 3; t-1:")
 	before := s.await(byName, "t-0: 1 2 3; t-1:")
 	is[int64](s, 1)(before[0].OffsetForTime(s.ctx, at(2)))
-	s.fails(errorOf(before[0].OffsetForTime(s.ctx, at(4))), logstore.ErrNoRecord)
+	s.fails(errorOf(before[0].OffsetForTime(s.ctx, at(4))), layout.ErrNoRecord)
 
 	s.produce(1, 4) // new records show at once
 	after, err := byName.Logs(s.ctx)

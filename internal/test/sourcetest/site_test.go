@@ -12,9 +12,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // run tests the writable source with a name. A mount must allow deletions.
@@ -76,8 +78,8 @@ func is[T any](s *site, want T) func(T, error) {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-func (s *site) tp(partition int32) logstore.TopicPartition {
-	return logstore.TopicPartition{Topic: s.topic, Partition: partition}
+func (s *site) tp(partition int32) naming.TopicPartition {
+	return naming.TopicPartition{Topic: s.topic, Partition: partition}
 }
 
 // create creates the topic. It keeps old records.
@@ -100,7 +102,7 @@ func (s *site) produce(partition int32, seconds ...int) {
 	}
 	p, err := store.Partition(s.ctx, s.tp(partition))
 	s.must(err)
-	s.must(errorOf(p.NewLineWriter(logstore.FormatJSONL).WriteContext(s.ctx, lines)))
+	s.must(errorOf(p.NewLineWriter(format.JSONL).WriteContext(s.ctx, lines)))
 }
 
 // at returns the timestamp for a time of produce.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -72,7 +73,7 @@ func (w *world) putKeyed(p *logstore.Partition) {
 // has a record has the one that was appended there.
 func (w *world) verifyKeyed(power bool) {
 	k := &w.keyed
-	part, err := w.s.Partition(layout.TopicPartition{Topic: keyedTopic, Partition: 0})
+	part, err := w.s.Partition(naming.TopicPartition{Topic: keyedTopic, Partition: 0})
 	if !k.made && errors.Is(err, logstore.ErrUnknownTopic) {
 		return
 	}

@@ -11,12 +11,12 @@ import (
 
 	"pgregory.net/rapid"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
 
@@ -129,7 +129,7 @@ func (w *world) create() {
 }
 
 func (w *world) partition(name string) *logstore.Partition {
-	p, err := w.s.Partition(layout.TopicPartition{Topic: name, Partition: 0})
+	p, err := w.s.Partition(naming.TopicPartition{Topic: name, Partition: 0})
 	if err != nil {
 		w.failf("%s, which was created: %v", name, err)
 	}
@@ -204,7 +204,7 @@ func (w *world) deleteRecords(name string) {
 func (w *world) retain() {
 	_, err := w.s.ApplyRetentionToTopics(teststore.AllTopics)
 	for name, p := range w.promises {
-		part, unknown := w.s.Partition(layout.TopicPartition{Topic: name, Partition: 0})
+		part, unknown := w.s.Partition(naming.TopicPartition{Topic: name, Partition: 0})
 		if unknown != nil {
 			continue
 		}

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
-	"klogfs/logstore/layout"
 )
 
 // verify opens the store and checks that it has kept its promises.
@@ -20,12 +20,12 @@ func (w *world) verify(power bool) {
 		w.failf("open: %v", err)
 	}
 	for name := range w.deleted {
-		if _, err := w.s.Partition(layout.TopicPartition{Topic: name, Partition: 0}); !errors.Is(err, logstore.ErrUnknownTopic) {
+		if _, err := w.s.Partition(naming.TopicPartition{Topic: name, Partition: 0}); !errors.Is(err, logstore.ErrUnknownTopic) {
 			w.failf("%s was deleted, and is back: %v", name, err)
 		}
 	}
 	for name, p := range w.promises {
-		part, err := w.s.Partition(layout.TopicPartition{Topic: name, Partition: 0})
+		part, err := w.s.Partition(naming.TopicPartition{Topic: name, Partition: 0})
 		if p.unsure && errors.Is(err, logstore.ErrUnknownTopic) {
 			delete(w.promises, name)
 			w.deleted[name] = true

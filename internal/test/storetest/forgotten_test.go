@@ -14,6 +14,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/txn"
 )
 
 // pausedReaders read some records, call a function, and read on. They return at least the later text.
@@ -75,7 +76,7 @@ func TestForgottenTransaction(t *testing.T) {
 			t.Run(reader+"/"+name, func(t *testing.T) {
 				b := teststore.NewBroker(t, slices.Concat(plain, testbatch.Txn(t, 5, 1, 1), marker))
 				b.Write(7, last)
-				p := teststore.Partition(t, openStore(t, b.Dir, logstore.Options{ReadOnly: true, Isolation: logstore.ReadCommitted}), "p-0")
+				p := teststore.Partition(t, openStore(t, b.Dir, logstore.Options{ReadOnly: true, Isolation: txn.ReadCommitted}), "p-0")
 				log := p.Views.Log
 				got := read(t, p, func() {
 					old := log.LiveSegments()[0]

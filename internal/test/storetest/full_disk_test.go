@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -238,12 +239,12 @@ func TestCommitsOfFormerPartition(t *testing.T) {
 	if err := s.CreateTopic("a", 2, nil); err != nil {
 		t.Fatal(err)
 	}
-	a1 := layout.TopicPartition{Topic: "a", Partition: 1}
+	a1 := naming.TopicPartition{Topic: "a", Partition: 1}
 	teststore.Produce(t, teststore.Partition(t, s, "a-1"), "0", "1")
 	teststore.Commit(t, s, "g", "a-0", 0)
 	teststore.Commit(t, s, "g", "a-1", 2)
 	d.set(func(op, name string) error {
-		if op == "write" && strings.Contains(name, layout.GroupsTopic) {
+		if op == "write" && strings.Contains(name, naming.GroupsTopic) {
 			return syscall.ENOSPC // so the commit stays
 		}
 		return nil

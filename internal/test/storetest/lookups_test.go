@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -69,7 +70,7 @@ func TestLookupsBesideCleaner(t *testing.T) {
 
 // lookUp finds the first record, the last one, the one with the key "fixed", and all records.
 func lookUp(s *logstore.Store) error {
-	p, err := s.Partition(logstore.TopicPartition{Topic: "t"})
+	p, err := s.Partition(naming.TopicPartition{Topic: "t"})
 	if err != nil {
 		return err
 	}

@@ -159,7 +159,7 @@ func TestLostRecords(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(b.Dir, layout.RecoveryPointFile), []byte("0\n1\np 0 25\n"))
 	s := openStore(t, b.Dir, logstore.Options{ReadOnly: true})
 	st := teststore.Partition(t, s, "p-0").Status()
-	if st.RecoveryPoint != 25 || st.Lost == nil || *st.Lost != (partition.OffsetRange{From: 10, To: 25}) {
+	if st.RecoveryPoint != 25 || st.Lost == nil || *st.Lost != (layout.OffsetRange{From: 10, To: 25}) {
 		t.Errorf("status of a broker's log: %+v", st)
 	}
 	p := teststore.Partition(t, s, "p-0")
@@ -187,7 +187,7 @@ func TestLostRecords(t *testing.T) {
 	own = mustOpen(t, dir, logstore.Options{Log: log.Logger()})
 	defer teststore.Close(t, own)
 	st = teststore.Partition(t, own, "t-0").Status()
-	if st.RecoveryPoint != 0 || st.Lost == nil || *st.Lost != (partition.OffsetRange{From: 0, To: 3}) || !strings.Contains(log.String(), "records are lost") {
+	if st.RecoveryPoint != 0 || st.Lost == nil || *st.Lost != (layout.OffsetRange{From: 0, To: 3}) || !strings.Contains(log.String(), "records are lost") {
 		t.Errorf("status of a writable log: %+v\n%s", st, log.String())
 	}
 }
@@ -221,7 +221,7 @@ func TestStartWithoutRecords(t *testing.T) {
 				t.Error("check finds no damage")
 			}
 			s = openStore(t, dir, logstore.Options{Config: teststore.FewOffsets})
-			if lost := teststore.Partition(t, s, "p-0").Lost(); lost == nil || *lost != (partition.OffsetRange{From: left, To: 4}) {
+			if lost := teststore.Partition(t, s, "p-0").Lost(); lost == nil || *lost != (layout.OffsetRange{From: left, To: 4}) {
 				t.Errorf("lost are %v", lost)
 			}
 			if err := s.AwaitGroups(t.Context()); err != nil {

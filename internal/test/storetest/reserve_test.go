@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -294,7 +295,7 @@ func TestTransactionIndexOnFullDisk(t *testing.T) {
 	teststore.NewTopic(t, s, "t", nil)
 	tp, err := s.GroupCoordinator().PartitionOf("g")
 	if err == nil {
-		err = s.GroupCoordinator().RecordInTransaction(7, 0, "g", map[layout.TopicPartition]groups.Committed{{Topic: "t"}: {}})
+		err = s.GroupCoordinator().RecordInTransaction(7, 0, "g", map[naming.TopicPartition]groups.Committed{{Topic: "t"}: {}})
 	}
 	if err := errors.Join(err, teststore.Partition(t, s, tp.String()).Files().EndTransaction(7, 0, batch.ControlAbort)); err != nil {
 		t.Fatal(err)

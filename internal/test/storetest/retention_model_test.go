@@ -7,12 +7,12 @@ import (
 
 	"pgregory.net/rapid"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -34,7 +34,7 @@ func TestRetentionAgainstModel(t *testing.T) {
 		}); err != nil {
 			rt.Fatal(err)
 		}
-		p, _ := s.Partition(layout.TopicPartition{Topic: "t", Partition: 0})
+		p, _ := s.Partition(naming.TopicPartition{Topic: "t", Partition: 0})
 		next, start := int64(0), int64(0)
 		for range rapid.IntRange(1, 40).Draw(rt, "steps") {
 			c.ms += rapid.Int64Range(-500, 2000).Draw(rt, "passes")

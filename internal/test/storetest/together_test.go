@@ -8,13 +8,16 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
+	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
@@ -23,8 +26,8 @@ import (
 
 // expectedErrors are the errors that can occur while others delete topics and records.
 var expectedErrors = []error{
-	layout.ErrClosed, layout.ErrDeleted, logstore.ErrUnknownTopic, logstore.ErrTopicExists, layout.ErrNoRecord, partition.ErrNotDeletable, logstore.ErrNotCompacted, partition.ErrOffsetOutOfRange,
-	logstore.ErrUnknownGroup, txn.ErrOutOfOrderSequence, txn.ErrInvalidTxnState, txn.ErrProducerFenced,
+	layout.ErrClosed, layout.ErrDeleted, logstore.ErrUnknownTopic, logstore.ErrTopicExists, layout.ErrNoRecord, partition.ErrNotDeletable, clean.ErrNotCompacted, partition.ErrOffsetOutOfRange,
+	groups.ErrUnknownGroup, txn.ErrOutOfOrderSequence, txn.ErrInvalidTxnState, txn.ErrProducerFenced,
 }
 
 // TestEverythingAtOnce uses a store in every way at the same time, and closes it. Nothing hangs,
@@ -72,7 +75,7 @@ func isExpected(err error) bool {
 // somethingOnce executes a random operation, in most cases an append.
 func somethingOnce(t *testing.T, s *logstore.Store, r *rand.Rand, id int64) error {
 	name := fmt.Sprint("t", r.IntN(2))
-	p, err := s.Partition(layout.TopicPartition{Topic: name, Partition: 0})
+	p, err := s.Partition(naming.TopicPartition{Topic: name, Partition: 0})
 	if n := r.IntN(300); err != nil || n == 0 {
 		if err == nil {
 			err = s.DeleteTopic(name)
@@ -94,7 +97,7 @@ func somethingOnce(t *testing.T, s *logstore.Store, r *rand.Rand, id int64) erro
 	case 4, 5, 6:
 		err = p.Sync()
 	case 7, 8:
-		err = s.CommitOffsets(fmt.Sprint("g", id), map[layout.TopicPartition]int64{p.TopicPartition(): p.LogStartOffset()})
+		err = s.CommitOffsets(fmt.Sprint("g", id), map[naming.TopicPartition]int64{p.TopicPartition(): p.LogStartOffset()})
 	case 9, 10:
 		_, err = s.Groups()
 	case 11, 12, 13:

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
 
@@ -66,15 +66,15 @@ func TestTopicChangesBlockNobody(t *testing.T) {
 	for name, change := range map[string]func(*logstore.Store) error{
 		"create": func(s *logstore.Store) error { return s.CreateTopic("new", 1, nil) },
 		"add": func(s *logstore.Store) error {
-			return s.AddPartition(layout.TopicPartition{Topic: "old", Partition: 2})
+			return s.AddPartition(naming.TopicPartition{Topic: "old", Partition: 2})
 		},
 		"alter": func(s *logstore.Store) error { return s.AlterTopic("old", map[string]string{"retention.ms": "5"}) },
 		"delete partition": func(s *logstore.Store) error {
-			return s.DeletePartition(layout.TopicPartition{Topic: "old", Partition: 1})
+			return s.DeletePartition(naming.TopicPartition{Topic: "old", Partition: 1})
 		},
 		"delete": func(s *logstore.Store) error { return s.DeleteTopic("old") },
 		"clean": func(s *logstore.Store) error {
-			p, err := s.Partition(layout.TopicPartition{Topic: "old", Partition: 0})
+			p, err := s.Partition(naming.TopicPartition{Topic: "old", Partition: 0})
 			if err == nil {
 				_, err = p.Compact(context.Background())
 			}
@@ -147,7 +147,7 @@ func blocksNobody(t *testing.T, change func(*logstore.Store) error, at int64) bo
 
 // useOther uses a topic in all ways that need no change of topics.
 func useOther(s *logstore.Store) error {
-	p, err := s.Partition(layout.TopicPartition{Topic: "other", Partition: 0})
+	p, err := s.Partition(naming.TopicPartition{Topic: "other", Partition: 0})
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func useOther(s *logstore.Store) error {
 	_, err2 := p.Locate(0)
 	_, err3 := s.Group("g")
 	_, err4 := s.EffectiveConfig("other")
-	err5 := s.CommitOffsets("g", map[layout.TopicPartition]int64{p.TopicPartition(): 1})
+	err5 := s.CommitOffsets("g", map[naming.TopicPartition]int64{p.TopicPartition(): 1})
 	if n := len(s.Topics()); n < 2 {
 		err = fmt.Errorf("there are %d topics", n)
 	}
@@ -176,9 +176,9 @@ func TestPartitionsMadeAtOnce(t *testing.T) {
 	made := make(chan error, 8)
 	for range 8 {
 		wg.Go(func() {
-			err := s.AddPartition(layout.TopicPartition{Topic: "t", Partition: 1})
+			err := s.AddPartition(naming.TopicPartition{Topic: "t", Partition: 1})
 			if err == nil {
-				p, err := s.Partition(layout.TopicPartition{Topic: "t", Partition: 1})
+				p, err := s.Partition(naming.TopicPartition{Topic: "t", Partition: 1})
 				if err != nil {
 					t.Error(err)
 					return

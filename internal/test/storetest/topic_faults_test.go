@@ -9,12 +9,12 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
-	"klogfs/logstore/layout"
 )
 
 // topicChange is a change of topics. If it fails and the disk keeps failing, a crash may leave one
@@ -37,14 +37,14 @@ var topicChanges = map[string]topicChange{
 	},
 	"create by partition": {
 		func(s *logstore.Store) error {
-			return s.AddPartition(layout.TopicPartition{Topic: "new", Partition: 0})
+			return s.AddPartition(naming.TopicPartition{Topic: "new", Partition: 0})
 		},
 		[]string{oldTopic},
 		[]string{noTopic, "retention.ms= 0:"},
 	},
 	"add": {
 		func(s *logstore.Store) error {
-			return s.AddPartition(layout.TopicPartition{Topic: "old", Partition: 2})
+			return s.AddPartition(naming.TopicPartition{Topic: "old", Partition: 2})
 		},
 		[]string{oldTopic, oldTopic + " 2:"},
 		[]string{noTopic},
@@ -61,7 +61,7 @@ var topicChanges = map[string]topicChange{
 	},
 	"delete partition": {
 		func(s *logstore.Store) error {
-			return s.DeletePartition(layout.TopicPartition{Topic: "old", Partition: 1})
+			return s.DeletePartition(naming.TopicPartition{Topic: "old", Partition: 1})
 		},
 		[]string{oldTopic, "retention.ms=5 0:a"},
 		[]string{noTopic},
@@ -179,7 +179,7 @@ func (w *faultyTopics) stop(n int) bool {
 
 func (w *faultyTopics) produce(topic string, number int32, line string) {
 	w.t.Helper()
-	p, err := w.s.Partition(layout.TopicPartition{Topic: topic, Partition: number})
+	p, err := w.s.Partition(naming.TopicPartition{Topic: topic, Partition: number})
 	if err == nil {
 		_, err = p.Append(format.ProducerRecord{Timestamp: -1, Value: []byte(line)})
 	}
@@ -211,8 +211,8 @@ func (w *faultyTopics) agree() {
 	for _, name := range []string{"old", "new"} {
 		topic, err := w.s.Topic(name)
 		n := int32(len(topic.Partitions))
-		_, first := w.s.Partition(layout.TopicPartition{Topic: name, Partition: 0})
-		_, nextErr := w.s.Partition(layout.TopicPartition{Topic: name, Partition: n})
+		_, first := w.s.Partition(naming.TopicPartition{Topic: name, Partition: 0})
+		_, nextErr := w.s.Partition(naming.TopicPartition{Topic: name, Partition: n})
 		_, config := w.s.EffectiveConfig(name)
 		_, log := w.s.TopicLog(name)
 		for _, other := range []error{first, config, log} {
@@ -223,7 +223,7 @@ func (w *faultyTopics) agree() {
 		if !errors.Is(nextErr, logstore.ErrUnknownTopic) {
 			w.failf("%s has %d partitions and another one: %v", name, n, nextErr)
 		}
-		if err := w.s.AddPartition(layout.TopicPartition{Topic: name, Partition: n + 1}); !errors.Is(err, logstore.ErrPartitionOrder) {
+		if err := w.s.AddPartition(naming.TopicPartition{Topic: name, Partition: n + 1}); !errors.Is(err, logstore.ErrPartitionOrder) {
 			w.failf("%s has %d partitions, add %d: %v", name, n, n+1, err)
 		}
 		if err != nil {
@@ -232,7 +232,7 @@ func (w *faultyTopics) agree() {
 		if err := w.s.CreateTopic(name, 1, nil); !errors.Is(err, logstore.ErrTopicExists) {
 			w.failf("create %s, which exists: %v", name, err)
 		}
-		if err := w.s.AddPartition(layout.TopicPartition{Topic: name, Partition: n - 1}); !errors.Is(err, logstore.ErrTopicExists) {
+		if err := w.s.AddPartition(naming.TopicPartition{Topic: name, Partition: n - 1}); !errors.Is(err, logstore.ErrTopicExists) {
 			w.failf("add %s-%d, which exists: %v", name, n-1, err)
 		}
 	}
@@ -244,7 +244,7 @@ func (w *faultyTopics) reuse() {
 	for _, name := range []string{"old", "new"} {
 		topic, _ := w.s.Topic(name)
 		n := int32(len(topic.Partitions))
-		if err := w.s.AddPartition(layout.TopicPartition{Topic: name, Partition: n}); err != nil {
+		if err := w.s.AddPartition(naming.TopicPartition{Topic: name, Partition: n}); err != nil {
 			w.failf("add %s-%d: %v", name, n, err)
 		}
 		w.produce(name, n, "c")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -98,7 +99,7 @@ func TestCloseWithWriters(t *testing.T) {
 		wg.Wait()
 
 		s = openStore(t, dir, logstore.Options{})
-		p, err := s.Partition(layout.TopicPartition{Topic: "t", Partition: 0})
+		p, err := s.Partition(naming.TopicPartition{Topic: "t", Partition: 0})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -62,7 +63,7 @@ func NewDir(path string, own bool) *Dir {
 }
 
 // Open opens the log of a partition, and creates it if it has no directory.
-func (d *Dir) Open(t testing.TB, tp layout.TopicPartition) *partition.Log {
+func (d *Dir) Open(t testing.TB, tp naming.TopicPartition) *partition.Log {
 	t.Helper()
 	log := d.Log(tp, Observer{})
 	d.OpenLog(t, log)
@@ -70,7 +71,7 @@ func (d *Dir) Open(t testing.TB, tp layout.TopicPartition) *partition.Log {
 }
 
 // Log returns the log of a partition. OpenLog opens it.
-func (d *Dir) Log(tp layout.TopicPartition, o partition.Observer) *partition.Log {
+func (d *Dir) Log(tp naming.TopicPartition, o partition.Observer) *partition.Log {
 	return partition.New(d.Env, tp, d.dir, o)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
@@ -72,7 +73,7 @@ func Compacted(more ...string) map[string]string {
 }
 
 // ParsePartition parses a name such as "orders-0".
-func ParsePartition(tb testing.TB, name string) layout.TopicPartition {
+func ParsePartition(tb testing.TB, name string) naming.TopicPartition {
 	tb.Helper()
 	tp, err := layout.ParseTopicPartition(name)
 	if err != nil {
@@ -158,7 +159,7 @@ func Value(tb testing.TB, p *logstore.Partition, offset int64) string {
 // Commit commits an offset of a group for a partition.
 func Commit(tb testing.TB, s *logstore.Store, group, partition string, offset int64) {
 	tb.Helper()
-	if err := s.CommitOffsets(group, map[layout.TopicPartition]int64{ParsePartition(tb, partition): offset}); err != nil {
+	if err := s.CommitOffsets(group, map[naming.TopicPartition]int64{ParsePartition(tb, partition): offset}); err != nil {
 		tb.Fatal(err)
 	}
 }

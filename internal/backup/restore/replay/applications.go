@@ -7,7 +7,7 @@ import (
 
 	"klogfs/internal/backup/restore/checklist"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // A restore translates the offsets that groups have committed. It can't reach those that applications keep elsewhere.
@@ -25,7 +25,7 @@ func (r *replay) listApplications() {
 	if r.IsDeletedEarly || r.IsLost { // for applications, these are new records
 		return
 	}
-	changed := map[layout.TopicPartition]bool{}
+	changed := map[naming.TopicPartition]bool{}
 	var topics []string
 	for _, p := range r.parts {
 		if !p.keepsOffsets() && !p.topic.isPurgedByDesign() {
@@ -46,7 +46,7 @@ func (r *replay) listApplications() {
 
 // listStreams names the applications of Kafka Streams whose checkpoints may have changed offsets. A checkpoint has an offset for each
 // store: that of its changelog topic, or of an input topic that serves as one.
-func (r *replay) listStreams(changed map[layout.TopicPartition]bool, topics []string) {
+func (r *replay) listStreams(changed map[naming.TopicPartition]bool, topics []string) {
 	isStreams := map[string]bool{} // it has all groups
 	var applications, unowned []string
 	for _, c := range r.Commits {
@@ -99,7 +99,7 @@ func isStreamsMetadata(metadata string) bool {
 }
 
 // listMetadata names the groups whose commits have metadata that klogfs can't translate.
-func (r *replay) listMetadata(changed map[layout.TopicPartition]bool) {
+func (r *replay) listMetadata(changed map[naming.TopicPartition]bool) {
 	var groups []string
 	for _, c := range r.Commits {
 		if changed[c.TopicPartition] && c.Metadata != "" && !isStreamsMetadata(c.Metadata) {

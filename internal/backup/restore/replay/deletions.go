@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/layout"
 )
 
@@ -148,7 +149,7 @@ func (r *replay) judgeDeletions(ctx context.Context, s share, deleted map[*parti
 }
 
 // CompareDeletionsAgain renews that part of the checklist with what the backup knows by now, by the partitions of the cluster.
-func (r *Report) CompareDeletionsAgain(ctx context.Context, now map[layout.TopicPartition]Deletion) error {
+func (r *Report) CompareDeletionsAgain(ctx context.Context, now map[naming.TopicPartition]Deletion) error {
 	for _, p := range r.run.parts {
 		if d, ok := now[p.TopicPartition]; ok {
 			p.topic.source.Histories[p.Partition].Deletion = d

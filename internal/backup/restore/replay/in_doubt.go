@@ -4,14 +4,14 @@ import (
 	"context"
 
 	"klogfs/batch"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // resolveDoubts moves the marks of the partitions that are in doubt past the batches that their logs have. It reads up to the log end
 // offset, because the batches after the high watermark will probably stay. A batch that arrives even later has the sequence
 // number of the next one that is sent, so the leader stores only one of them.
 func (s *sender) resolveDoubts(ctx context.Context, all share) {
-	epochs := map[layout.TopicPartition]int32{}
+	epochs := map[naming.TopicPartition]int32{}
 	for _, p := range all.parts {
 		if p.inDoubt {
 			epochs[p.TopicPartition] = p.leader.LeaderEpoch

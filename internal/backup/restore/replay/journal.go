@@ -21,7 +21,6 @@ import (
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -81,7 +80,7 @@ func openJournal(d disk.FS, stateDir, clusterID, command string, readOnly bool) 
 		if err = makeStateDir(d, stateDir); err == nil {
 			j.lock, err = d.Lock(filepath.Join(stateDir, "."+key+".lock"))
 		}
-		if errors.Is(err, logstore.ErrLocked) {
+		if errors.Is(err, disk.ErrLocked) {
 			return nil, errors.New("another process runs this restore: wait for it, or stop it")
 		} else if err != nil {
 			return nil, fmt.Errorf("%w: give a --state-dir that you can write to", err)

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // A catch-up may select fewer topics than the first round. The others stay in the journal as their last round has left them, so
@@ -96,7 +96,7 @@ func (r *replay) allParts() []*partition {
 	all := slices.Clone(r.parts)
 	for _, t := range r.allTopics()[len(r.topics):] {
 		for number, state := range t.Partitions {
-			tp := layout.TopicPartition{Topic: t.Name, Partition: int32(number)}
+			tp := naming.TopicPartition{Topic: t.Name, Partition: int32(number)}
 			all = append(all, &partition{partitionState: state, TopicPartition: tp, topic: t, index: len(all)})
 		}
 	}

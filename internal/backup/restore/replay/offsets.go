@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // offsetsFile is the table from old to new offsets.
@@ -86,7 +86,7 @@ func (t *translation) wouldMiss() bool {
 
 // translations returns the commits of each group, in the order of their partitions, without their new offsets.
 func (r *replay) translations() map[string][]*translation {
-	parts, groups := map[layout.TopicPartition]*partition{}, map[string][]*translation{}
+	parts, groups := map[naming.TopicPartition]*partition{}, map[string][]*translation{}
 	for _, p := range r.parts {
 		parts[p.TopicPartition] = p
 	}

@@ -5,7 +5,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Peeked describes a topic of the cluster before the restore changes it.
@@ -27,7 +27,7 @@ func Peek(ctx context.Context, opts Options, warn func(string), name string, vis
 	err := r.watch(ctx, func(ctx context.Context) error {
 		err := r.describeTopic(ctx, name, &found)
 		for number := 0; err == nil && number < found.Partitions; number++ {
-			err = r.peekPartition(ctx, layout.TopicPartition{Topic: name, Partition: int32(number)}, &found, visit)
+			err = r.peekPartition(ctx, naming.TopicPartition{Topic: name, Partition: int32(number)}, &found, visit)
 		}
 		return err
 	})
@@ -52,7 +52,7 @@ func (r *replay) describeTopic(ctx context.Context, name string, found *Peeked) 
 	})
 }
 
-func (r *replay) peekPartition(ctx context.Context, tp layout.TopicPartition, found *Peeked, visit func(*batch.Record)) error {
+func (r *replay) peekPartition(ctx context.Context, tp naming.TopicPartition, found *Peeked, visit func(*batch.Record)) error {
 	p := &partition{TopicPartition: tp, topic: &topic{topicState: &topicState{}}}
 	var next int64
 	return r.onLeaders(ctx, []*partition{p}, func(*partition) bool { return true }, func(s share) {

@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Plan says what happens to a topic of the cluster.
@@ -168,7 +168,7 @@ func (r *replay) addTopics(m cluster.Metadata, earlier map[string]*topicState) (
 func (r *replay) addParts(t *topic) {
 	for number, log := range t.source.Logs {
 		p := &partition{
-			partitionState: t.Partitions[number], TopicPartition: layout.TopicPartition{Topic: t.Name, Partition: int32(number)},
+			partitionState: t.Partitions[number], TopicPartition: naming.TopicPartition{Topic: t.Name, Partition: int32(number)},
 			topic: t, source: log, index: len(r.parts),
 		}
 		p.inDoubt = t.HasBegun() && !r.journal.Continues && p.Mark.Next < log.End

@@ -33,7 +33,7 @@ import (
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Cluster has the methods of cluster.Client that a restore needs.
@@ -47,15 +47,15 @@ type Cluster interface {
 	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
 	TopicConfigsOf(ctx context.Context, b cluster.Broker, names []string, found func(string, cluster.TopicConfig)) error
 	AlterTopicConfigs(ctx context.Context, b cluster.Broker, topics map[string]map[string]*string, onlyCheck bool) (map[string]error, error)
-	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[layout.TopicPartition]cluster.End, error)
-	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
+	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[naming.TopicPartition]cluster.End, error)
+	LogEnds(ctx context.Context, b cluster.Broker, epochs map[naming.TopicPartition]int32) map[naming.TopicPartition]cluster.LogEnd
 	NewProducer(context.Context, cluster.Replica) (id int64, epoch int16, _ error)
 	MaxBatchBytes(topic string) int
 	SendMany(context.Context, []cluster.Append) [][]cluster.Sending
 	Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)
 	NewSession(cluster.Broker) cluster.Session
 	HasMembers(ctx context.Context, group string) (bool, error)
-	Commits(ctx context.Context, groups ...string) (map[string]map[layout.TopicPartition]cluster.Commit, error)
+	Commits(ctx context.Context, groups ...string) (map[string]map[naming.TopicPartition]cluster.Commit, error)
 	CommitOffsets(ctx context.Context, group string, offsets []cluster.GroupOffset) error
 }
 
@@ -131,7 +131,7 @@ type Topic struct {
 // Commit is the offset of a group in the backup. Its topic has the new name.
 type Commit struct {
 	Group string
-	layout.TopicPartition
+	naming.TopicPartition
 	Offset   int64
 	Metadata string
 }
@@ -223,7 +223,7 @@ func namesOf(topics []*topic) []string {
 // partition is a partition that is being restored. Except for check, only one goroutine at a time changes it.
 type partition struct {
 	*partitionState
-	layout.TopicPartition
+	naming.TopicPartition
 	topic  *topic
 	source *logcopy.Selection
 	// index is its place in replay.parts.

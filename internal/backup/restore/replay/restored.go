@@ -13,8 +13,8 @@ import (
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/layout"
 )
 
 // Restored says what the last restore that has finished has sent to a partition.
@@ -97,7 +97,7 @@ func (r *replay) findRestored(ctx context.Context, t *topic) (map[int32]Restored
 		return nil, err
 	}
 	for number, state := range t.Partitions {
-		tp := layout.TopicPartition{Topic: t.Name, Partition: int32(number)}
+		tp := naming.TopicPartition{Topic: t.Name, Partition: int32(number)}
 		t.parts = append(t.parts, &partition{partitionState: state, TopicPartition: tp, topic: t})
 	}
 	starts, err := r.logStarts(ctx, t.parts)

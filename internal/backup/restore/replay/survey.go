@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // checkAlter finds out before anything is changed whether the user can give some new topics their final settings.
@@ -51,7 +51,7 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 	var parts []*partition // also those that only the cluster has
 	for _, t := range topics {
 		for number := range m.Topics[t.Name].Leaders {
-			parts = append(parts, &partition{TopicPartition: layout.TopicPartition{Topic: t.Name, Partition: int32(number)}, topic: t})
+			parts = append(parts, &partition{TopicPartition: naming.TopicPartition{Topic: t.Name, Partition: int32(number)}, topic: t})
 		}
 	}
 	var mu sync.Mutex

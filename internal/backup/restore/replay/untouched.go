@@ -11,7 +11,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // checkUntouched refuses the topics of earlier rounds if anybody else has written to them, or if they have lost their ends. Markers
@@ -78,7 +78,7 @@ func (r *replay) earlierParts(m cluster.Metadata) (parts []*partition) {
 			end := t.Others[number]
 			parts = append(parts, &partition{
 				partitionState: &partitionState{Start: end, Mark: mark{Offset: end}},
-				TopicPartition: layout.TopicPartition{Topic: t.Name, Partition: number}, topic: t,
+				TopicPartition: naming.TopicPartition{Topic: t.Name, Partition: number}, topic: t,
 			})
 		}
 	}
@@ -122,7 +122,7 @@ func (r *replay) failShorter(ctx context.Context, s share) {
 	if len(s.parts) == 0 {
 		return
 	}
-	epochs := map[layout.TopicPartition]int32{}
+	epochs := map[naming.TopicPartition]int32{}
 	for _, p := range s.parts {
 		epochs[p.TopicPartition] = p.leader.LeaderEpoch
 	}

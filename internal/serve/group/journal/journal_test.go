@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/grouplog"
 	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
@@ -20,15 +21,16 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
 
-const offsetsLog = layout.GroupsTopic + "-0"
+const offsetsLog = naming.GroupsTopic + "-0"
 
-var t0 = logstore.TopicPartition{Topic: "t"}
+var t0 = naming.TopicPartition{Topic: "t"}
 
 // fillableDisk refuses writes while it is full, and doesn't list the partition of the groups while it is broken.
 type fillableDisk struct {
@@ -178,7 +180,7 @@ func ofConsumers(group string, typ byte, member string) coordinator.Record {
 func TestOnlyGroupsWithCommitsRemain(t *testing.T) {
 	j := open(t)
 	j.commit("committed")
-	j.must(j.store.GroupCoordinator().RecordInTransaction(1, 0, "pending", map[logstore.TopicPartition]groups.Committed{t0: {}}))
+	j.must(j.store.GroupCoordinator().RecordInTransaction(1, 0, "pending", map[naming.TopicPartition]groups.Committed{t0: {}}))
 	for _, group := range []string{"committed", "pending", "idle"} {
 		j.Write(group, classic(group, "m"))
 		j.Retire(group, classic(group))
@@ -229,7 +231,7 @@ func TestOthersMembersAreDismissed(t *testing.T) {
 	j.commit("a")
 	j.commit("b")
 	for _, r := range []coordinator.Record{classic("a", "m"), ofConsumers("b", 3, ""), ofConsumers("b", 5, "m"), classic("c", "m")} {
-		_, err := teststore.Partition(t, j.store, offsetsLog).Append(logstore.ProducerRecord{Timestamp: -1, Key: r.Key, Value: r.Value})
+		_, err := teststore.Partition(t, j.store, offsetsLog).Append(format.ProducerRecord{Timestamp: -1, Key: r.Key, Value: r.Value})
 		j.must(err)
 	}
 	j.Write("own", classic("own", "m"))
@@ -311,12 +313,12 @@ func TestChangeWithoutListener(t *testing.T) {
 	j.Close()
 	s := local.New(j.store)
 	for _, group := range []string{"reset", "both"} {
-		j.must(s.CommitOffsets(t.Context(), group, map[logstore.TopicPartition]int64{t0: 0}))
+		j.must(s.CommitOffsets(t.Context(), group, map[naming.TopicPartition]int64{t0: 0}))
 	}
 	for _, group := range []string{"deleted", "both"} {
 		j.must(s.DeleteOffsets(t.Context(), group))
 	}
-	if s.CommitOffsets(t.Context(), "failed", map[logstore.TopicPartition]int64{t0: 9}) == nil {
+	if s.CommitOffsets(t.Context(), "failed", map[naming.TopicPartition]int64{t0: 9}) == nil {
 		t.Error("an offset beyond the end was committed")
 	}
 	j.checkLive("failed:2+ reset:2")

@@ -6,8 +6,8 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/grouplog"
-	"klogfs/logstore/layout"
 )
 
 // retryTime is the time between two attempts to write what has failed.
@@ -71,7 +71,7 @@ func (j *Journal) ensureTopic() (int32, error) {
 	if err != nil {
 		return 0, err
 	}
-	topic, err := j.store.Topic(layout.GroupsTopic)
+	topic, err := j.store.Topic(naming.GroupsTopic)
 	return int32(len(topic.Partitions)), err
 }
 

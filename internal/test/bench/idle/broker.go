@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -19,7 +20,7 @@ type broker struct {
 	dir  string
 	busy []*os.File // the logs of the partitions that get records
 	// ends has the end offsets of all partitions.
-	ends map[layout.TopicPartition]int64
+	ends map[naming.TopicPartition]int64
 }
 
 // newBroker creates a log directory. Each partition has a record.
@@ -27,13 +28,13 @@ func newBroker(dir string, partitions int) (*broker, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	b := &broker{dir: dir, ends: map[layout.TopicPartition]int64{}}
+	b := &broker{dir: dir, ends: map[naming.TopicPartition]int64{}}
 	files := map[string][]byte{
 		layout.MetaPropertiesFile: []byte("version=1\ncluster.id=bench\nnode.id=1\n"),
 	}
 	log := newBatch(0)
 	for i := range partitions {
-		tp := layout.TopicPartition{Topic: fmt.Sprintf("topic%d", i)}
+		tp := naming.TopicPartition{Topic: fmt.Sprintf("topic%d", i)}
 		if i == 0 {
 			tp.Topic = "quiet"
 		}
@@ -106,7 +107,7 @@ func (b *broker) replace(name string) error {
 // appendAll appends a record to each busy partition.
 func (b *broker) appendAll() error {
 	for i, f := range b.busy {
-		tp := layout.TopicPartition{Topic: fmt.Sprintf("topic%d", i+1)}
+		tp := naming.TopicPartition{Topic: fmt.Sprintf("topic%d", i+1)}
 		if _, err := f.Write(newBatch(b.ends[tp])); err != nil {
 			return err
 		}
