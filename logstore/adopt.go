@@ -40,8 +40,8 @@ func (s *Store) recordAdopted() error {
 	}
 	a := adoption{given: s.opts.Config, doubts: s.doubts, stopped: s.brokerStop()}
 	contents := inventory.Contents{Replicas: replicasOf(broker.catalog.all())}
-	if p := broker.catalog.partition(naming.TopicPartition{Topic: layout.MetadataTopic}); p != nil && inventory.IsCurrentMetadata(p.log) {
-		contents.Cluster, a.dynamic, a.damage = readMetadata(p.log)
+	if p := broker.catalog.partition(naming.TopicPartition{Topic: layout.MetadataTopic}); p != nil && inventory.IsCurrentMetadata(p.Log) {
+		contents.Cluster, a.dynamic, a.damage = readMetadata(p.Log)
 	}
 	for name, t := range inventory.Take(contents).Topics {
 		if _, recorded := s.catalog.record(name); !recorded && t.Logs[0] != nil {
@@ -129,7 +129,7 @@ func (s *Store) findPartitions(paths []string) error {
 func replicasOf(parts []*Partition) []inventory.Replica {
 	replicas := make([]inventory.Replica, len(parts))
 	for i, p := range parts {
-		replicas[i] = inventory.Replica{Log: p.log, TopicID: p.log.TopicID()}
+		replicas[i] = inventory.Replica{Log: p.Log, TopicID: p.TopicID()}
 	}
 	return replicas
 }

@@ -90,7 +90,7 @@ func followMovingBucket(t *testing.T, seed uint64) {
 	for len(b.states) > 1 {
 		p := firstPartition(t, s)
 		orFail(t, p.Refresh())
-		_, err := p.Files().LastStableOffset()
+		_, err := p.LastStableOffset()
 		orFail(t, err)
 	}
 	for _, state := range states {

@@ -152,9 +152,9 @@ func wantSameFiles(t *testing.T, a, b disk.FS) {
 func describeLog(t *testing.T, p *logstore.Partition) string {
 	t.Helper()
 	orFail(t, p.Refresh())
-	stable, err := p.Files().LastStableOffset()
+	stable, err := p.LastStableOffset()
 	orFail(t, err)
-	return describeLogWith(t, p.Files(), stable)
+	return describeLogWith(t, p.Log, stable)
 }
 
 func describeLogWith(t *testing.T, log *partition.Log, stable int64) string {
@@ -193,7 +193,7 @@ func wantSameReads(t *testing.T, follower *logstore.Store, writer *bucketMirror,
 	first, err := writer.log().Txns.FirstOpen()
 	orFail(t, err)
 	if first < writer.log().LiveSegments()[0].Base {
-		want = describeLogWith(t, plain.Files(), plain.LogStartOffset())
+		want = describeLogWith(t, plain.Log, plain.LogStartOffset())
 		wantRecords = nil
 	}
 	followed := writer.bucket

@@ -30,10 +30,10 @@ func TestBucketKeepsTransactionWhoseRecordsAreDeleted(t *testing.T) {
 	add(batch.BuilderOptions{}, nil)
 	orFail(t, m.FollowLogStarts(map[*partition.Log]int64{m.log(): 1}))
 	m.state()
-	follower := firstPartition(t, openBucketReader(t, m.bucket)).Files()
+	follower := firstPartition(t, openBucketReader(t, m.bucket)).Log
 	wantStable := func(want int64) {
 		t.Helper()
-		fresh := firstPartition(t, openBucketReader(t, m.state())).Files()
+		fresh := firstPartition(t, openBucketReader(t, m.state())).Log
 		for _, log := range []*partition.Log{m.log(), fresh, follower} {
 			orFail(t, log.Refresh())
 			if got, err := log.LastStableOffset(); got != want || err != nil {
@@ -52,7 +52,7 @@ func TestLogThatCannotBeOpenedIsNotEmpty(t *testing.T) {
 	state.fail = failAll
 	p := firstPartition(t, openBucketReader(t, state))
 	errs := map[string]error{}
-	_, errs["LastStableOffset"] = p.Files().LastStableOffset()
+	_, errs["LastStableOffset"] = p.LastStableOffset()
 	_, errs["RawFiles"] = p.RawFiles()
 	_, errs["RawFile"] = p.RawFile("00000000000000000000.log")
 	_, errs["Earliest"] = p.Earliest()

@@ -174,7 +174,7 @@ func TestSummaryOfManyProducersIsSmall(t *testing.T) {
 	if len(summary.Producers) > 3 || after != before {
 		t.Errorf("the summary has %d producers, and the bookmark has changed from %v to %v", len(summary.Producers), before, after)
 	}
-	entries, offset, err := firstPartition(t, openBucketReader(t, m.state())).Files().ReadBookmark()
+	entries, offset, err := firstPartition(t, openBucketReader(t, m.state())).ReadBookmark()
 	if err != nil || offset != m.log().EndOffset() || len(entries) != len(m.log().LastRecords()) {
 		t.Errorf("a restore gets %d producers at offset %d: %v", len(entries), offset, err)
 	}

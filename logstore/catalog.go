@@ -207,9 +207,9 @@ func (c *catalog) add(parts ...*Partition) {
 			c.byCollisionKey[key] = append(c.byCollisionKey[key], tp.Topic)
 		}
 		c.partitions[tp.Topic][tp.Partition] = p
-		c.byDir[p.log.Dir]++
-		p.log.Dir.CountPartition(tp, 1)
-		delete(c.ignored[p.log.Dir], tp.String())
+		c.byDir[p.Dir]++
+		p.Dir.CountPartition(tp, 1)
+		delete(c.ignored[p.Dir], tp.String())
 		c.changed(tp.Topic)
 	}
 }
@@ -224,8 +224,8 @@ func (c *catalog) remove(parts ...*Partition) {
 			continue
 		}
 		delete(c.partitions[tp.Topic], tp.Partition)
-		c.byDir[p.log.Dir]--
-		p.log.Dir.CountPartition(tp, -1)
+		c.byDir[p.Dir]--
+		p.Dir.CountPartition(tp, -1)
 		c.changed(tp.Topic)
 		if len(c.partitions[tp.Topic]) == 0 {
 			delete(c.partitions, tp.Topic)

@@ -64,7 +64,7 @@ func TestCopyWaitsForRecords(t *testing.T) {
 	old := teststore.Partition(t, s, "old-0")
 	keyed := teststore.Partition(t, s, "keyed-0")
 	teststore.Commit(t, s, "g", "old-0", 1)
-	noErrors(t, keyed.Files().EndTransaction(7, 0, batch.ControlAbort), s.GrowTopic("old", 2), s.AlterTopic("old", nil))
+	noErrors(t, keyed.EndTransaction(7, 0, batch.ControlAbort), s.GrowTopic("old", 2), s.AlterTopic("old", nil))
 	if _, err := keyed.Append(format.ProducerRecord{Timestamp: -1}); err == nil {
 		t.Fatal("a record without a key was appended")
 	}

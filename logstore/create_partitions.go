@@ -44,7 +44,7 @@ func (s *Store) addPartitions(name string, record layout.Topic, n int32) error {
 	grown := record
 	grown.Partitions, grown.Dirs = to, slices.Clone(record.Dirs)
 	for _, p := range added {
-		grown.Dirs = append(grown.Dirs, p.log.Dir.ID)
+		grown.Dirs = append(grown.Dirs, p.Dir.ID)
 	}
 	inDoubt := false
 	if err == nil {
@@ -90,7 +90,7 @@ func (s *Store) clearNames(topic string, from, to int32) error {
 			if err != nil {
 				return err
 			}
-			empty := newPartition(s, tp, d).log.Empty()
+			empty := newPartition(s, tp, d).Empty()
 			for _, f := range files {
 				if !slices.Contains(newPartitionFiles, f.Name) || !empty && f.Name == layout.SegmentFile(0, layout.SuffixLog) {
 					return fmt.Errorf("%s is not a partition of this store and contains %s, move it away: %w", dir, f.Name, ErrTopicExists)
@@ -142,19 +142,19 @@ func (s *Store) createPartitions(topic string, from, to int32, record layout.Top
 	s.configure(record.Config, created...)
 	for _, p := range created {
 		g.Go(func() error {
-			err := p.log.CreateNew(record.ID)
+			err := p.CreateNew(record.ID)
 			if partition.IsFull(err) {
-				p.log.Dir.NoteFull(0)
+				p.Dir.NoteFull(0)
 			}
 			if err != nil {
-				return fmt.Errorf("create %s: %w", p.log.Env.Dir, err)
+				return fmt.Errorf("create %s: %w", p.Env.Dir, err)
 			}
 			return nil
 		})
 	}
 	err := g.Wait()
 	for _, d := range s.dirs {
-		if err == nil && slices.ContainsFunc(created, func(p *Partition) bool { return p.log.Dir == d }) {
+		if err == nil && slices.ContainsFunc(created, func(p *Partition) bool { return p.Dir == d }) {
 			err = s.opts.Disk.SyncDir(d.Path)
 		}
 	}

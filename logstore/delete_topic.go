@@ -100,7 +100,7 @@ func (s *Store) deletePartitions(name string, from int32, aside string) error {
 	record, _ := s.catalog.record(name)
 	parts := slices.DeleteFunc(s.catalog.partitionsOf(name), func(p *Partition) bool { return p.TopicPartition().Partition < from })
 	for _, p := range parts {
-		if !p.log.IsReady() {
+		if !p.IsReady() {
 			return fmt.Errorf("%s: %w", p.Name(), partition.ErrRecovering)
 		}
 	}
@@ -128,7 +128,7 @@ func (s *Store) deletePartitions(name string, from int32, aside string) error {
 func dirsOf(parts []*Partition) []string {
 	dirs := make([]string, 0, len(parts))
 	for _, p := range parts {
-		dirs = append(dirs, p.log.Env.Dir)
+		dirs = append(dirs, p.Env.Dir)
 	}
 	return dirs
 }
@@ -143,11 +143,11 @@ func (s *Store) hide(name string, record layout.Topic, parts []*Partition) {
 // drop closes partitions that are no longer in the catalog.
 func (s *Store) drop(parts []*Partition) {
 	for _, p := range parts {
-		if err := p.log.Drop(); err != nil {
-			p.log.Env.Log.Warn("can't close a deleted partition", slog.Any("cause", err))
+		if err := p.Log.Drop(); err != nil {
+			p.Env.Log.Warn("can't close a deleted partition", slog.Any("cause", err))
 		}
-		if p.log.Env.Own {
-			p.log.Dir.ForgetCleaned(p.TopicPartition()) // from now on, no pass of the cleaner sets it again
+		if p.Env.Own {
+			p.Dir.ForgetCleaned(p.TopicPartition()) // from now on, no pass of the cleaner sets it again
 		}
 	}
 	if len(parts) > 0 {

@@ -70,13 +70,13 @@ func (s *Store) openMetadata() {
 			continue
 		}
 		p := s.restorePartition(tp, dir, info.Inode)
-		p.log.Open()
+		p.Log.Open()
 		if d.metadata == nil || p.EndOffset() > d.metadata.EndOffset() {
 			p, d.metadata = d.metadata, p
-			d.assignments = metalog.NewAssignments(d.metadata.log)
+			d.assignments = metalog.NewAssignments(d.metadata.Log)
 		}
 		if p != nil {
-			_ = p.log.Close() // it was only read
+			_ = p.Log.Close() // it was only read
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (d *descriptions) close() error {
 	if d.metadata == nil {
 		return nil
 	}
-	return d.metadata.log.Close()
+	return d.metadata.Log.Close()
 }
 
 // assignment returns what the metadata log tells about a topic, or nil.
@@ -150,11 +150,11 @@ func (s *Store) isChanging(h Holding) bool {
 
 // isBrandNew reports whether a broker has just created a partition. Without a metadata log, only that shows that more may follow.
 func (s *Store) isBrandNew(p *Partition) bool {
-	info, err := s.opts.Disk.Stat(p.log.Env.Dir)
-	if err != nil || p.log.Dir.Marked() {
+	info, err := s.opts.Disk.Stat(p.Env.Dir)
+	if err != nil || p.Dir.Marked() {
 		return false
 	}
-	return s.opts.Clock().Sub(info.ModTime).Abs() < logdir.Settled && p.log.Empty()
+	return s.opts.Clock().Sub(info.ModTime).Abs() < logdir.Settled && p.Empty()
 }
 
 // beingCopied returns the partitions that are being moved to the broker on whose disk they are.
@@ -165,7 +165,7 @@ func (s *Store) beingCopied(h Holding) (numbers []int32) {
 	}
 	for _, p := range h.Present {
 		adding := a.Adding[numberOf(p)]
-		if adding != nil && slices.Contains(adding, int32(s.nodeOf(p.log.Dir))) {
+		if adding != nil && slices.Contains(adding, int32(s.nodeOf(p.Dir))) {
 			numbers = append(numbers, numberOf(p))
 		}
 	}

@@ -353,10 +353,10 @@ func (s *Store) reportCheckpoints(d *logdir.Dir, err error) {
 // collectOffsets adds the current recovery points and log start offsets of a directory's partitions.
 func (s *Store) collectOffsets(d *logdir.Dir, c *logdir.Checkpoints) {
 	for _, p := range s.catalog.all() {
-		if p.log.Dir != d {
+		if p.Dir != d {
 			continue
 		}
-		point, start := p.log.CheckpointOffsets()
+		point, start := p.CheckpointOffsets()
 		c.RecoveryPoints[p.TopicPartition()] = point
 		// The log start offset is needed even if a segment begins there. Until the files of earlier
 		// segments are durably deleted, a crash may bring them back.

@@ -13,7 +13,7 @@ func (m *Mirror) Freeze(snapshot func()) error {
 		return err
 	}
 	for _, p := range s.catalog.all() {
-		if err := p.log.WriteSummary(); err != nil {
+		if err := p.WriteSummary(); err != nil {
 			return err
 		}
 	}

@@ -35,8 +35,8 @@ func (s *Store) recordDeletion(name string, record layout.Topic, parts []*Partit
 		return inDoubt, err
 	}
 	for _, p := range parts {
-		if p.log.Dir.Full() {
-			_ = s.opts.Disk.Remove(filepath.Join(p.log.Env.Dir, layout.PartitionMetadataFile)) // else there is less room
+		if p.Dir.Full() {
+			_ = s.opts.Disk.Remove(filepath.Join(p.Env.Dir, layout.PartitionMetadataFile)) // else there is less room
 		}
 	}
 	return s.writeRecord(name, record)

@@ -18,12 +18,12 @@ func newGroups(s *Store) *groups.Groups {
 			if err != nil {
 				return nil, err
 			}
-			return p.log, nil
+			return p.Log, nil
 		},
 		Partitions: func(topic string) []*partition.Log {
 			var logs []*partition.Log
 			for _, p := range s.partitionsOf(topic) {
-				logs = append(logs, p.log)
+				logs = append(logs, p.Log)
 			}
 			return logs
 		},

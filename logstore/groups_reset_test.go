@@ -76,7 +76,7 @@ func TestResetBeforeFirstWrite(t *testing.T) {
 			_, err := p.Append(format.ProducerRecord{Timestamp: -1, Value: []byte("new")})
 			return err
 		},
-		"markers": func(p *logstore.Partition) error { return p.Files().EndTransaction(7, 0, batch.ControlAbort) },
+		"markers": func(p *logstore.Partition) error { return p.EndTransaction(7, 0, batch.ControlAbort) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := afterLoss(t, func(s *logstore.Store) {
@@ -143,7 +143,7 @@ func TestResetInTransaction(t *testing.T) {
 			teststore.Produce(t, teststore.Partition(t, s, "t-0"), "1", "2", "3", "4", "5")
 			for kind, want := range map[batch.ControlType]string{batch.ControlCommit: c.committed, batch.ControlAbort: c.aborted} {
 				s := teststore.Open(t, fixture.Copy(t, dir), logstore.Options{})
-				if err := teststore.Partition(t, s, naming.GroupsTopic+"-0").Files().EndTransaction(producer, 3, kind); err != nil {
+				if err := teststore.Partition(t, s, naming.GroupsTopic+"-0").EndTransaction(producer, 3, kind); err != nil {
 					t.Fatal(err)
 				}
 				checkOffsets(t, s, want)
@@ -179,7 +179,7 @@ func TestResetInterrupted(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := teststore.Open(t, crashed, logstore.Options{})
-		if err := teststore.Partition(t, s, naming.GroupsTopic+"-0").Files().EndTransaction(producer, 3, batch.ControlCommit); err != nil {
+		if err := teststore.Partition(t, s, naming.GroupsTopic+"-0").EndTransaction(producer, 3, batch.ControlCommit); err != nil {
 			t.Fatal(err)
 		}
 		checkOffsets(t, s, "g t-0 1")

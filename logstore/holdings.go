@@ -133,9 +133,9 @@ func (s *Store) holdingOf(topic string) Holding {
 	contents := inventory.Contents{Recorded: map[string]layout.Topic{topic: described}}
 	for _, p := range parts {
 		// A store and a mirror create several directories at once, and count them only afterwards.
-		isUnfinished := p.log.Dir.Marked() && numberOf(p) >= described.Partitions && p.log.Empty()
+		isUnfinished := p.Dir.Marked() && numberOf(p) >= described.Partitions && p.Empty()
 		if !isUnfinished {
-			contents.Replicas = append(contents.Replicas, inventory.Replica{Log: p.log})
+			contents.Replicas = append(contents.Replicas, inventory.Replica{Log: p.Log})
 		}
 	}
 	if t := inventory.Take(contents).Topics[topic]; t != nil {

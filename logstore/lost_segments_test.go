@@ -47,7 +47,7 @@ func TestLostSegmentTakesPartitionOffline(t *testing.T) {
 				p := teststore.NewTopic(t, s, "t", nil)
 				other := teststore.NewTopic(t, s, "other", nil)
 				teststore.Produce(t, p, "a")
-				noErrors(t, p.Files().Roll())
+				noErrors(t, p.Roll())
 				teststore.Produce(t, p, "b")
 				noErrors(t, p.Sync())
 				// An old time shows each later change of the directory, however coarse the file system's clock is.
@@ -78,10 +78,10 @@ func TestSegmentComesBack(t *testing.T) {
 	teststore.Produce(t, p, "a")
 	file := filepath.Join(dir, "t-0", layout.SegmentFile(0, layout.SuffixLog))
 	noErrors(t, os.Rename(file, file+".away"))
-	if err := p.Sync(); !errors.Is(err, partition.ErrOffline) || p.Files().Offline() == nil {
+	if err := p.Sync(); !errors.Is(err, partition.ErrOffline) || p.Offline() == nil {
 		t.Errorf("while it is away, a sync returned %v", err)
 	}
-	noErrors(t, os.Rename(file+".away", file), p.Sync(), p.Files().Offline())
+	noErrors(t, os.Rename(file+".away", file), p.Sync(), p.Offline())
 	teststore.Produce(t, p, "b")
 }
 

@@ -207,12 +207,12 @@ func (m *Mirror) Sync() error {
 	g.SetLimit(32) // they share commits of the file system's journal
 	changed := false
 	for _, p := range m.s.catalog.all() {
-		if p.log.Durable() == p.EndOffset() && p.Offline() == nil {
+		if p.Durable() == p.EndOffset() && p.Offline() == nil {
 			continue
 		}
 		changed = true
 		g.Go(func() error {
-			if err := p.log.SyncWithBookmark(); !p.Deleted() {
+			if err := p.SyncWithBookmark(); !p.Deleted() {
 				return err
 			}
 			return nil

@@ -14,7 +14,7 @@ func (m *Mirror) Groups() *groups.Groups { return m.s.groups }
 // Logs returns the logs of a topic's partitions in order.
 func (m *Mirror) Logs(topic string) (logs []*partition.Log) {
 	for _, p := range m.s.catalog.partitionsOf(topic) {
-		logs = append(logs, p.log)
+		logs = append(logs, p.Log)
 	}
 	return logs
 }
@@ -39,10 +39,10 @@ func (m *Mirror) ChangeTopicID(name, id string, settings map[string]string) erro
 	parts := s.catalog.partitionsOf(name)
 	s.configure(settings, parts...)
 	for _, p := range parts { // in order, because a start after a crash goes by the ID of the first one
-		if p.log.TopicID() == id {
+		if p.TopicID() == id {
 			continue
 		}
-		if err := layout.WritePartitionMetadata(s.opts.Disk, p.log.Env.Dir, id); err != nil {
+		if err := layout.WritePartitionMetadata(s.opts.Disk, p.Env.Dir, id); err != nil {
 			return err
 		}
 	}

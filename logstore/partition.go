@@ -1,30 +1,26 @@
 package logstore
 
 import (
-	"iter"
 	"sync/atomic"
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/clean"
-	"klogfs/logstore/format"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
-	"klogfs/logstore/record"
 	"klogfs/logstore/view"
 )
 
 // Partition is one partition of a topic. All methods may be called by several goroutines at once.
 //
-// Besides the methods that are listed here, it has those of Log (offsets, times, the state of the log),
-// view.Views (records as text), produce.Producer and clean.Compactor.
+// Besides the methods that are listed here, it has those of partition.Log (records, offsets, times, the state of the log),
+// view.Views (records as text), produce.Producer and clean.Compactor. Only the store may open, close and drop the log.
 type Partition struct {
-	Log
+	*partition.Log
 	*view.Views
 	*produce.Producer
 	*clean.Compactor
-	log  *partition.Log             // the same as Log
 	keys atomic.Pointer[keys.Index] // nil until keys are looked up
 	// resident is nil until somebody asks for it.
 	resident atomic.Pointer[resident]
@@ -45,46 +41,29 @@ type Partition struct {
 func newPartition(store *Store, tp naming.TopicPartition, d *logdir.Dir) *Partition {
 	views := view.New(store.views, func(o partition.Observer) *partition.Log { return partition.New(store.logs, tp, d, o) })
 	return &Partition{
-		Log: views.Log, log: views.Log, Views: views, Producer: produce.New(views.Log), Compactor: store.cleaner.Compactor(views.Log),
+		Log: views.Log, Views: views, Producer: produce.New(views.Log), Compactor: store.cleaner.Compactor(views.Log),
 	}
 }
 
 // wasRecreated reports whether a broker has deleted the partition and created another one with the same
 // name. inode is the inode number that its directory has now.
 func (p *Partition) wasRecreated(inode uint64) bool {
-	if p.inode == inode || p.log.Dir.Renumbered() {
+	if p.inode == inode || p.Dir.Renumbered() {
 		return false
 	}
 	p.inode = inode
-	return p.log.TopicID() != p.topicID
+	return p.TopicID() != p.topicID
 }
-
-// Append appends records with consecutive offsets and returns the offset of the first one. They are
-// durable after Sync. It returns ErrTooLarge, ErrInvalidRecord, ErrReadOnly, ErrDeleted, ErrOffline
-// or an error of the disk.
-func (p *Partition) Append(records ...format.ProducerRecord) (int64, error) {
-	return p.Producer.Append(records...)
-}
-
-// Records returns the records from an offset up to the end of what can be read when the loop
-// begins. Instead of the records of a damaged batch, the loop gets an error, and can go on.
-func (p *Partition) Records(from int64) iter.Seq2[record.Record, error] { return p.log.Records(from) }
-
-// Locate finds the record with an offset. It returns ErrNoRecord if there is none.
-func (p *Partition) Locate(offset int64) (record.Location, error) { return p.log.Locate(offset) }
-
-// Files returns the log for code that reads its files, such as a restore. Don't change the log through it.
-func (p *Partition) Files() *partition.Log { return p.log }
 
 // close saves the text indexes of the log and closes it.
 func (p *Partition) close() error {
 	_ = p.SaveTexts() // the text can be measured again
-	return p.log.Close()
+	return p.Log.Close()
 }
 
 // Status describes the current state of the partition.
 func (p *Partition) Status() partition.Status {
-	st := p.log.Status()
+	st := p.Log.Status()
 	st.Refused = p.Refused()
 	if err := p.Uncleanable(); err != nil {
 		st.Uncleanable = err.Error()

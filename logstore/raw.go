@@ -24,13 +24,13 @@ func (p *Partition) RawFiles() ([]raw.File, error) {
 	if err == nil {
 		err = p.checkNothingLost()
 	}
-	return files, unlessDirIsGone(err, p.log.Dir)
+	return files, unlessDirIsGone(err, p.Dir)
 }
 
 // checkNothingLost returns an error if a store's log has lost records that an earlier copy may have. A program such as
 // rsync --delete would erase them there, too.
 func (p *Partition) checkNothingLost() error {
-	log := p.log
+	log := p.Log
 	lost := log.Lost()
 	switch {
 	case !log.Dir.Marked() || log.Env.Mirror: // these hold only copies of a cluster's records
@@ -46,9 +46,9 @@ func (p *Partition) checkNothingLost() error {
 }
 
 func (p *Partition) rawFiles() ([]raw.File, error) {
-	p.listedEnd.Store(p.log.EndOffset() + 1) // first, so that the files have all records below it
-	if !p.log.Dir.Marked() {                 // a broker that starts on the copy would outdate a manifest, and not remove it
-		return raw.List(p.log)
+	p.listedEnd.Store(p.EndOffset() + 1) // first, so that the files have all records below it
+	if !p.Dir.Marked() {                 // a broker that starts on the copy would outdate a manifest, and not remove it
+		return raw.List(p.Log)
 	}
 	return p.listWithManifest()
 }
@@ -56,18 +56,18 @@ func (p *Partition) rawFiles() ([]raw.File, error) {
 // RawFile describes one of the files that RawFiles returns. For any other name the error is
 // fs.ErrNotExist.
 func (p *Partition) RawFile(name string) (raw.File, error) {
-	f, err := raw.Stat(p.log, name)
+	f, err := raw.Stat(p.Log, name)
 	if err != nil {
-		return f, unlessDirIsGone(err, p.log.Dir)
+		return f, unlessDirIsGone(err, p.Dir)
 	}
 	return f, nil
 }
 
 // OpenRaw opens one of the files that RawFiles returns.
 func (p *Partition) OpenRaw(name string) (*raw.Reader, error) {
-	r, err := raw.Open(p.log, name)
+	r, err := raw.Open(p.Log, name)
 	if err != nil {
-		return nil, unlessDirIsGone(err, p.log.Dir)
+		return nil, unlessDirIsGone(err, p.Dir)
 	}
 	return r, nil
 }
@@ -178,7 +178,7 @@ func (s *Store) mergedCheckpoint(name string) (RootContent, error) {
 		}
 		for tp, offset := range offsets {
 			// A log directory may still have the offsets of a partition that is now in another one.
-			if p := s.catalog.partition(tp); p != nil && p.log.Dir == d {
+			if p := s.catalog.partition(tp); p != nil && p.Dir == d {
 				all[tp] = offset
 			}
 		}

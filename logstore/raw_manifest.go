@@ -28,22 +28,22 @@ type hashedSegment struct {
 // listWithManifest returns the files of the partition, and a manifest of their segments.
 func (p *Partition) listWithManifest() ([]raw.File, error) {
 	for {
-		segs := p.log.Segments()
-		files, err := raw.List(p.log)
+		segs := p.Segments()
+		files, err := raw.List(p.Log)
 		// A copy that is only read passes its own manifest on. A new one would hide that the copy is incomplete.
 		isCopy := slices.ContainsFunc(files, func(f raw.File) bool { return manifest.Is(f.Name) })
 		if err != nil || isCopy || len(segs) == 0 {
 			return files, err
 		}
 		m, unread := p.manifestOf(segs, files, p.manifestSamples())
-		if err := p.log.Refresh(); err != nil { // another process may clean the log
+		if err := p.Refresh(); err != nil { // another process may clean the log
 			return nil, err
 		}
-		now := p.log.Segments()
+		now := p.Segments()
 		if len(now) < len(segs) || !slices.Equal(segs, now[:len(segs)]) {
 			continue
 		}
-		p.log.Report(slog.LevelWarn, "can't read a segment, so copies of raw/ are verified only by the sizes of their files", unread)
+		p.Report(slog.LevelWarn, "can't read a segment, so copies of raw/ are verified only by the sizes of their files", unread)
 		if unread != nil { // the other files must stay readable
 			m, _ = p.manifestOf(segs, files, 0) // this reads nothing
 		}
@@ -53,8 +53,8 @@ func (p *Partition) listWithManifest() ([]raw.File, error) {
 
 // manifestSamples returns how many samples identify a segment. In a bucket, each one would be a download.
 func (p *Partition) manifestSamples() uint8 {
-	compacted := p.log.Config().Compact || p.log.EverCleaned()
-	if compacted && p.log.Env.Bucket == nil {
+	compacted := p.Config().Compact || p.EverCleaned()
+	if compacted && p.Env.Bucket == nil {
 		return manifest.Samples
 	}
 	return 0
@@ -103,7 +103,7 @@ func (p *Partition) addManifest(files []raw.File, m manifest.Manifest) ([]raw.Fi
 		base, suffix, ok := layout.ParseSegmentFile(f.Name)
 		return ok && base > m.Last && (suffix == layout.SuffixLog || slices.Contains(layout.KafkaIndexes, suffix))
 	})
-	file, err := raw.Stat(p.log, m.Name())
+	file, err := raw.Stat(p.Log, m.Name())
 	if err != nil {
 		return nil, err
 	}
@@ -143,9 +143,9 @@ func (s *Store) isNewCopy(d *logdir.Dir) bool {
 
 // isIncomplete returns false if files can't be read. Opening or reading the log reports that.
 func (p *Partition) isIncomplete(isNewCopy bool) bool {
-	env := p.log.Env
+	env := p.Env
 	if !isNewCopy {
-		_, err := env.Disk.Stat(p.log.Path(manifest.IncompleteFile))
+		_, err := env.Disk.Stat(p.Path(manifest.IncompleteFile))
 		return err == nil
 	}
 	files, err := env.Disk.List(env.Dir)

@@ -182,7 +182,7 @@ func TestCompleteCopyGoesOn(t *testing.T) {
 	s = teststore.Open(t, c.dir, logstore.Options{})
 	p = teststore.Partition(t, s, "t-0")
 	play(t, p, "a|!")
-	_, err := p.Files().TruncateTo(5)
+	_, err := p.TruncateTo(5)
 	c.must(err)
 	if len(s.AdoptionWarnings()) > 0 || !c.passes() || !copyAtOnce(t, s).passes() {
 		t.Errorf("the opened copy, or its copy, fails: %q", s.AdoptionWarnings())

@@ -17,7 +17,7 @@ func renumberViews(topicID string, parts ...*Partition) {
 	g.SetLimit(16)
 	for _, p := range parts {
 		g.Go(func() error {
-			log := p.log
+			log := p.Log
 			id := cmp.Or(log.TopicID(), topicID)
 			history := shifts.Open(shifts.Options{Disk: log.Env.Disk, Path: log.Path(shifts.FileName), Topic: id, Gone: log.Deleted, Log: log.Env.Log})
 			history.Renew(time.Now().UnixNano())
@@ -40,7 +40,7 @@ func (s *Store) renumberRestored() {
 // withoutHistory returns the partitions of a topic in a log directory that have no history of their views.
 func (s *Store) withoutHistory(d *logdir.Dir, topic string) (parts []*Partition) {
 	for _, p := range s.catalog.partitionsOf(topic) {
-		if _, err := s.opts.Disk.Stat(p.log.Path(shifts.FileName)); err != nil && p.log.Dir == d {
+		if _, err := s.opts.Disk.Stat(p.Path(shifts.FileName)); err != nil && p.Dir == d {
 			parts = append(parts, p)
 		}
 	}

@@ -72,14 +72,14 @@ func (s *Store) retain(has func(topic string) bool) (RetentionPass, error) {
 	parts := s.selectPartitions(has)
 	var usable []*partition.Log
 	for _, p := range parts {
-		if p.log.CheckUsable() == nil { // otherwise, it is offline or being recovered
-			usable = append(usable, p.log)
+		if p.CheckUsable() == nil { // otherwise, it is offline or being recovered
+			usable = append(usable, p.Log)
 		}
 	}
 	pass.Partitions = len(usable)
 	err := partition.ApplyRetention(s.logs, usable, now)
 	for _, p := range parts {
-		pass.Kept += len(p.log.Segments())
+		pass.Kept += len(p.Segments())
 		pass.KeptBytes += p.Bytes()
 	}
 	pass.Deleted = s.retention.Removed.Segments.Load() - segments

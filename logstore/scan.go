@@ -65,18 +65,18 @@ func (s *Store) scan(d *logdir.Dir, infos []disk.Info) (shown map[naming.TopicPa
 			continue
 		}
 		other := s.catalog.partition(tp)
-		if other != nil && other.log.Dir == d && other.wasRecreated(info.Inode) {
+		if other != nil && other.Dir == d && other.wasRecreated(info.Inode) {
 			s.forgetRecreated(other)
 			other = nil
 		}
 		switch {
 		case other == nil:
 			added = append(added, s.restorePartition(tp, d, info.Inode))
-		case other.log.Dir == d:
+		case other.Dir == d:
 		case d.Own:
-			return nil, nil, fmt.Errorf("%s is in %s and in %s: move one away", tp, other.log.Dir.Path, d.Path)
+			return nil, nil, fmt.Errorf("%s is in %s and in %s: move one away", tp, other.Dir.Path, d.Path)
 		default:
-			s.ignore(d, info.Name, slog.LevelWarn, "the same partition is shown from "+other.log.Dir.Path)
+			s.ignore(d, info.Name, slog.LevelWarn, "the same partition is shown from "+other.Dir.Path)
 			continue
 		}
 		shown[tp] = true
@@ -111,7 +111,7 @@ func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp naming.TopicParti
 		s.catalog.setRecord(tp.Topic, record)
 		return tp, false
 	}
-	if !d.Own && record.IsCreating(tp.Partition) && newPartition(s, tp, d).log.Empty() {
+	if !d.Own && record.IsCreating(tp.Partition) && newPartition(s, tp, d).Empty() {
 		return tp, false
 	}
 	// An interrupted creation of a topic leaves directories without a log.
@@ -141,7 +141,7 @@ func (s *Store) restorePartition(tp naming.TopicPartition, d *logdir.Dir, inode 
 	p.inode = inode
 	record, _ := s.catalog.topic(tp.Topic)
 	s.configure(record.Config, p)
-	p.log.RestoreOffsets()
+	p.RestoreOffsets()
 	return p
 }
 
@@ -154,7 +154,7 @@ func (s *Store) recordTopics() (all bool) {
 		name := p.TopicPartition().Topic
 		record, known := s.catalog.record(name)
 		if record.ID == "" {
-			record.ID = p.log.TopicID()
+			record.ID = p.TopicID()
 			record.Adopted = record.Adopted || !known && !s.Writable()
 			s.catalog.setRecord(name, record)
 		}
@@ -210,13 +210,13 @@ func (s *Store) confirm(tp naming.TopicPartition) bool {
 	if p == nil || p.topicID == "" || s.ignoringCase { // a twin doesn't change the directory's inode
 		return false
 	}
-	modified, err := p.log.Dir.LastChange()
+	modified, err := p.Dir.LastChange()
 	begun := time.Now()
-	if err != nil || !p.confirmed.Stale(modified, begun) || !p.log.Dir.Listing.Stale(modified, begun) {
+	if err != nil || !p.confirmed.Stale(modified, begun) || !p.Dir.Listing.Stale(modified, begun) {
 		return err == nil
 	}
-	info, err := s.opts.Disk.Stat(p.log.Env.Dir)
-	if err != nil || info.Inode != p.inode || s.readReplaced(p.log.Dir) != nil {
+	info, err := s.opts.Disk.Stat(p.Env.Dir)
+	if err != nil || info.Inode != p.inode || s.readReplaced(p.Dir) != nil {
 		return false
 	}
 	if record, _ := s.catalog.record(tp.Topic); record.ID != p.topicID || record.IsDeleting(tp.Partition) {
@@ -248,7 +248,7 @@ func (s *Store) refreshDir(d *logdir.Dir) error {
 		return err
 	}
 	for _, p := range added {
-		p.log.Open()
+		p.Log.Open()
 		s.catalog.add(p)
 	}
 	d.Listing.Done(modified, begun)
@@ -258,7 +258,7 @@ func (s *Store) refreshDir(d *logdir.Dir) error {
 	}
 	var gone []*Partition
 	for _, p := range s.catalog.all() {
-		if p.log.Dir == d && !shown[p.TopicPartition()] {
+		if p.Dir == d && !shown[p.TopicPartition()] {
 			gone = append(gone, p)
 		}
 	}

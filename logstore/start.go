@@ -104,7 +104,7 @@ func (s *Store) repairTopics() error {
 				found = append(found, p)
 			}
 		}
-		if slices.ContainsFunc(found, func(p *Partition) bool { return !p.log.Empty() }) {
+		if slices.ContainsFunc(found, func(p *Partition) bool { return !p.Empty() }) {
 			record.Adopted = true
 			if record.Partitions == 0 {
 				var err error
@@ -126,7 +126,7 @@ func (s *Store) repairTopics() error {
 		tp := p.TopicPartition()
 		record, _ := s.catalog.record(tp.Topic)
 		if tp.Partition >= record.Partitions {
-			s.ignore(p.log.Dir, tp.String(), slog.LevelWarn, "partitions with lower numbers are missing")
+			s.ignore(p.Dir, tp.String(), slog.LevelWarn, "partitions with lower numbers are missing")
 			s.catalog.remove(p)
 			s.drop([]*Partition{p})
 		}
@@ -154,7 +154,7 @@ func (s *Store) deleteUnrecorded(name string, record *layout.Topic) error {
 	if s.mirror == nil && creating == 0 {
 		return nil
 	}
-	if slices.ContainsFunc(parts, func(p *Partition) bool { return !p.log.Empty() }) {
+	if slices.ContainsFunc(parts, func(p *Partition) bool { return !p.Empty() }) {
 		record.Partitions += creating
 		return nil
 	}
@@ -170,10 +170,10 @@ func (s *Store) deleteUnrecorded(name string, record *layout.Topic) error {
 // topic was deleted and created again while somebody copied the log directory, or its log was replaced.
 func (s *Store) foreignID(name string, record *layout.Topic) string {
 	first := s.catalog.partition(naming.TopicPartition{Topic: name})
-	if first == nil || record.Partitions == 0 || first.log.Dir.Clean.Load() {
+	if first == nil || record.Partitions == 0 || first.Dir.Clean.Load() {
 		return ""
 	}
-	if id := first.log.TopicID(); id != record.ID {
+	if id := first.TopicID(); id != record.ID {
 		return id
 	}
 	return ""
@@ -196,12 +196,12 @@ func (s *Store) restoreMissing(name string, record *layout.Topic) error {
 				return err
 			}
 			p = created[0]
-			p.log.Dir.ForgetCleaned(tp) // the cleaner must read all of the new log
-			p.log.RecordLoss()
+			p.Dir.ForgetCleaned(tp) // the cleaner must read all of the new log
+			p.RecordLoss()
 			renumberViews(record.ID, p)
 			s.catalog.add(p)
 		}
-		record.Dirs[i] = p.log.Dir.ID
+		record.Dirs[i] = p.Dir.ID
 	}
 	return nil
 }
@@ -214,9 +214,9 @@ func (s *Store) openPartitions() {
 	// The first append to each log waits for the committed offsets, because those beyond its end after a crash must be reset.
 	// If they can't be read, it fails. So they must not wait for a large log.
 	for _, p := range slices.Concat(s.catalog.partitionsOf(naming.GroupsTopic), s.withoutGroups()) {
-		if !p.log.IsReady() {
+		if !p.IsReady() {
 			g.Go(func() error {
-				p.log.Open() // the partition remembers an error
+				p.Log.Open() // the partition remembers an error
 				return nil
 			})
 		}

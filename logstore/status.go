@@ -63,10 +63,10 @@ func (s *Store) Appends() *partition.AppendCounters { return &s.logs.Appended }
 // their logs has been read.
 func (s *Store) Recovery() (partitions int, read partition.Progress) {
 	for _, p := range s.catalog.all() {
-		if !p.log.IsReady() {
+		if !p.IsReady() {
 			partitions++
 		}
-		progress := p.log.Progress()
+		progress := p.Progress()
 		read.Bytes += progress.Bytes
 		read.Total += progress.Total
 	}
@@ -99,10 +99,10 @@ func (s *Store) Usage() []DirUsage {
 		usage[i] = DirUsage{Path: d.Path, Full: d.Full(), Unreadable: s.checkLogDir(d)}
 	}
 	for _, p := range s.Partitions() {
-		u := &usage[slices.Index(s.dirs, p.log.Dir)]
+		u := &usage[slices.Index(s.dirs, p.Dir)]
 		u.Partitions++
 		switch {
-		case !p.log.IsReady():
+		case !p.IsReady():
 			u.Recovering++
 		case p.Offline() != nil:
 			u.Offline++
@@ -110,7 +110,7 @@ func (s *Store) Usage() []DirUsage {
 		if p.Uncleanable() != nil {
 			u.Uncleanable++
 		}
-		u.Segments += int64(len(p.log.Segments()))
+		u.Segments += int64(len(p.Segments()))
 		u.Bytes += p.Bytes()
 		u.CorruptBatches += p.CorruptBatches()
 	}

@@ -217,7 +217,7 @@ func (s *Store) Close() error {
 		for _, d := range s.dirs {
 			err = errors.Join(err, s.writeCheckpoints(d), d.WriteCleaned())
 			// Logs in a bucket have summaries instead of the snapshots that a clean shutdown promises.
-			if err == nil && !inbucket.Is(s.opts.Disk, d.Path) && !slices.ContainsFunc(parts, func(p *Partition) bool { return p.log.CheckUsable() != nil }) {
+			if err == nil && !inbucket.Is(s.opts.Disk, d.Path) && !slices.ContainsFunc(parts, func(p *Partition) bool { return p.CheckUsable() != nil }) {
 				err = d.WriteCleanShutdown()
 			}
 		}
@@ -275,17 +275,17 @@ func (s *Store) Partitions() []*Partition {
 	all := s.catalog.all()
 	s.openDeferred(all)
 	slices.SortFunc(all, func(a, b *Partition) int {
-		if c := strings.Compare(a.TopicPartition().Topic, b.log.Env.TopicPartition.Topic); c != 0 {
+		if c := strings.Compare(a.TopicPartition().Topic, b.Env.TopicPartition.Topic); c != 0 {
 			return c
 		}
-		return int(a.TopicPartition().Partition) - int(b.log.Env.TopicPartition.Partition)
+		return int(a.TopicPartition().Partition) - int(b.Env.TopicPartition.Partition)
 	})
 	return all
 }
 
 // openDeferred opens logs in a bucket several at a time. Otherwise, each would wait for a request when it is first used.
 func (s *Store) openDeferred(parts []*Partition) {
-	if s.Writable() || len(parts) == 0 || parts[0].log.Env.Bucket == nil {
+	if s.Writable() || len(parts) == 0 || parts[0].Env.Bucket == nil {
 		return
 	}
 	const atOnce = 32
@@ -293,7 +293,7 @@ func (s *Store) openDeferred(parts []*Partition) {
 	for first := range min(atOnce, len(parts)) {
 		g.Go(func() error {
 			for i := first; i < len(parts); i += atOnce {
-				parts[i].log.Segments()
+				parts[i].Segments()
 			}
 			return nil
 		})
@@ -362,6 +362,6 @@ func (s *Store) repeat(interval time.Duration, task func()) {
 func (s *Store) expireProducers() {
 	since := config.SubMs(s.now(), s.logs.Expiration)
 	for _, p := range s.Partitions() {
-		p.log.ExpireIdleProducers(since)
+		p.ExpireIdleProducers(since)
 	}
 }

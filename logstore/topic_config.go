@@ -19,7 +19,7 @@ func (s *Store) configure(settings map[string]string, parts ...*Partition) {
 		s.mirror.adjust(&effective)
 	}
 	for _, p := range parts {
-		p.log.Env.Config.Store(&effective)
+		p.Env.Config.Store(&effective)
 	}
 }
 
@@ -43,10 +43,10 @@ func (s *Store) clusterConfig(topic string) map[string]string {
 	if err != nil {
 		return nil // the cluster's controllers are on other machines, or it uses ZooKeeper
 	}
-	if p.log.AwaitReady(context.Background()) != nil { // until then, it seems empty
+	if p.AwaitReady(context.Background()) != nil { // until then, it seems empty
 		return nil // the store is closed
 	}
-	config, err := s.clusterConfigs.Get(p.log, topic)
+	config, err := s.clusterConfigs.Get(p.Log, topic)
 	if !s.logs.Closed.Load() {
 		s.conditions.Report(s.log, slog.LevelWarn, "the cluster's topic configurations can't be read", err)
 	}

@@ -136,12 +136,12 @@ func (t *TopicLog) Refuse(line partition.RefusedLine) { t.refused.Store(line) }
 // newest record of each key. The policy of a broker's topic is in the metadata log of its cluster.
 // If that is missing, the topic counts as compacted if the cleaner has a checkpoint for it.
 func (t *TopicLog) Compacted() bool {
-	if t.first.log.Env.Own || t.Config().Compact {
+	if t.first.Env.Own || t.Config().Compact {
 		return t.Config().Compact
 	}
 	const key = "cleanup.policy"
 	return config.Compacts(t.s.clusterConfig(t.name)[key]) ||
-		slices.ContainsFunc(t.s.partitionsOf(t.name), func(p *Partition) bool { return p.log.EverCleaned() })
+		slices.ContainsFunc(t.s.partitionsOf(t.name), func(p *Partition) bool { return p.EverCleaned() })
 }
 
 // keyIndex returns the index of a partition's keys. The first call starts to read the log.
@@ -149,7 +149,7 @@ func (s *Store) keyIndex(p *Partition) *keys.Index {
 	if x := p.keys.Load(); x != nil {
 		return x
 	}
-	x := keys.New(p.log, s.keyBudget)
+	x := keys.New(p.Log, s.keyBudget)
 	if !p.keys.CompareAndSwap(nil, x) {
 		return p.keys.Load()
 	}

@@ -82,12 +82,12 @@ func (s *Store) twinsByID(d *logdir.Dir) (all []twins) {
 	if metadata == nil {
 		return nil
 	}
-	metadata.log.Open()
-	topics, err := broker.clusterConfigs.Topics(metadata.log)
+	metadata.Log.Open()
+	topics, err := broker.clusterConfigs.Topics(metadata.Log)
 	s.conditions.Report(s.log, slog.LevelWarn, "the cluster's metadata log can't be read", err)
 	for _, p := range broker.catalog.all() {
 		tp := p.TopicPartition()
-		owner := topics[p.log.TopicID()].Name
+		owner := topics[p.TopicID()].Name
 		if owner != tp.Topic && strings.EqualFold(owner, tp.Topic) {
 			all = append(all, newTwins(tp, naming.TopicPartition{Topic: owner, Partition: tp.Partition}))
 		}

@@ -116,19 +116,19 @@ func (s *Store) newest(partitions []*Partition, opts WarmOptions) ([]logPart, er
 // partsSince returns the log from its first record at or after a time on, or the whole log for the zero time.
 func (p *Partition) partsSince(since time.Time) (parts []logPart, _ error) {
 	if since.IsZero() {
-		for _, seg := range p.log.Segments() {
+		for _, seg := range p.Segments() {
 			parts = append(parts, logPart{s: seg, to: seg.Size()})
 		}
 		return parts, nil
 	}
-	first, err := p.log.AnyOffsetForTime(since.UnixMilli())
+	first, err := p.AnyOffsetForTime(since.UnixMilli())
 	if errors.Is(err, layout.ErrNoRecord) || errors.Is(err, layout.ErrDeleted) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	for _, seg := range p.log.Segments() {
+	for _, seg := range p.Segments() {
 		if seg.Next() <= first.Offset {
 			continue
 		}
@@ -193,7 +193,7 @@ func (p *Partition) ResidentBytes() (bytes int64, ok bool) {
 }
 
 func (p *Partition) countResident() (bytes int64, ok bool) {
-	segments, limit := p.log.Segments(), time.Minute
+	segments, limit := p.Segments(), time.Minute
 	if len(segments) > 32 {
 		limit = timelimit.Of(20 * time.Millisecond) // programs wait for the status
 	}
@@ -221,7 +221,7 @@ func (p *Partition) countResident() (bytes int64, ok bool) {
 
 func (p *Partition) residentIn(s *segment.Segment) (int64, error) {
 	// The store's cache of open files is for the logs in use, so it isn't used here.
-	f, err := p.log.Env.Disk.Open(s.Path(layout.SuffixLog))
+	f, err := p.Env.Disk.Open(s.Path(layout.SuffixLog))
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}

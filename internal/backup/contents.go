@@ -49,7 +49,7 @@ func ReadContents(store *logstore.Store, mirror *Mirror, logs func() []*partitio
 // Logs returns the logs of a store's partitions.
 func Logs(store *logstore.Store) (logs []*partition.Log) {
 	for _, p := range store.Partitions() {
-		logs = append(logs, p.Files())
+		logs = append(logs, p.Log)
 	}
 	return logs
 }

@@ -118,7 +118,7 @@ func TestRequestsOfEngine(test *testing.T) {
 	t.ok(err)
 	t.wantAtMost("another record", 2)
 	for _, p := range s.Partitions() {
-		if end, err := p.Files().ReadableEnd(); end != 2*batches+1 {
+		if end, err := p.ReadableEnd(); end != 2*batches+1 {
 			t.Fatalf("%s ends at %d: %v", p.Name(), end, err)
 		}
 	}

@@ -69,7 +69,7 @@ func TestFollowStore(t *testing.T) {
 			put("u-0", "again1")
 		},
 		func() { // the log grows beyond its old end before the search looks at it
-			_, err := teststore.Partition(t, store, "u-0").Files().TruncateTo(1)
+			_, err := teststore.Partition(t, store, "u-0").TruncateTo(1)
 			must(t, err)
 			put("u-0", "other1")
 			put("u-0", "other2")

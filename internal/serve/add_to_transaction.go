@@ -122,7 +122,7 @@ func checkFirstBatch(version int16, p *logstore.Partition, h *batch.Header) erro
 		return nil
 	}
 	// A log that isn't usable knows no producers. It may end its recovery, or go offline, between these calls.
-	log := p.Files()
+	log := p.Log
 	if err := log.CheckUsable(); err != nil {
 		return err
 	}

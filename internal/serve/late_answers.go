@@ -42,7 +42,7 @@ type unsyncedBatch struct {
 // mustSync reports whether the answer for a partition waits for a sync. A topic's own settings for syncs take precedence.
 func (c *conn) mustSync(req *kmsg.ProduceRequest, p *logstore.Partition) bool {
 	const acksAll = -1
-	settings := p.Files().Env.Config.Load()
+	settings := p.Env.Config.Load()
 	appendSyncs := settings.FlushMessages == 1
 	return req.Acks == acksAll && !c.isTemporary && !settings.HasOwnFlush && !appendSyncs
 }

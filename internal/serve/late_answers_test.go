@@ -61,7 +61,7 @@ func startOnSyncDisk(t *testing.T, partitions int32, settings ...string) (*testS
 }
 
 func (s *testServer) syncedEnd(partition string) int64 {
-	end, _ := s.partition(partition).Files().CheckpointOffsets()
+	end, _ := s.partition(partition).CheckpointOffsets()
 	return end
 }
 

@@ -47,12 +47,12 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 			case err != nil:
 				c.refuseBatch(req, err, answer)
 			case c.mustSync(req, p):
-				awaited = awaited || p.Files().Awaited()
+				awaited = awaited || p.Awaited()
 				end := c.appendBatch(req, p, sent.Records, answer)
 				if answer.ErrorCode == 0 {
-					unsynced = append(unsynced, unsyncedBatch{p.Files(), end, answer})
+					unsynced = append(unsynced, unsyncedBatch{p.Log, end, answer})
 				}
-			case p.Files().Env.Config.Load().FlushMessages < math.MaxInt64 && (len(req.Topics) > 1 || len(t.Partitions) > 1):
+			case p.Env.Config.Load().FlushMessages < math.MaxInt64 && (len(req.Topics) > 1 || len(t.Partitions) > 1):
 				if !c.syncing.await(c.ctx) {
 					break
 				}
@@ -62,7 +62,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 					c.appendBatch(req, p, sent.Records, answer)
 				})
 			default:
-				awaited = awaited || p.Files().Awaited()
+				awaited = awaited || p.Awaited()
 				c.appendBatch(req, p, sent.Records, answer)
 			}
 		}

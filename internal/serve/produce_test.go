@@ -207,7 +207,7 @@ func TestProduceToManyFlushedPartitions(t *testing.T) {
 	answers := ask[*kmsg.ProduceResponse](w, req).Topics[0].Partitions
 	checkCode(t, "partition 20", answers[20].ErrorCode, kerr.UnknownTopicOrPartition)
 	for i, p := range answers[:20] {
-		if synced, _ := s.partition(fmt.Sprint("t-", i)).Files().CheckpointOffsets(); p.BaseOffset != int64(i+1) || synced != int64(2*i+2) {
+		if synced, _ := s.partition(fmt.Sprint("t-", i)).CheckpointOffsets(); p.BaseOffset != int64(i+1) || synced != int64(2*i+2) {
 			t.Errorf("partition %d: %+v, synced up to %d", i, p, synced)
 		}
 	}
@@ -219,7 +219,7 @@ func TestAppendEndsLongPoll(t *testing.T) {
 	w, poll := s.dial(), fetchRequest("t", 0)
 	poll.MaxWaitMillis = 1 << 30
 	w.send(encodeRequest(poll))
-	fixture.Eventually(t, s.partition("t-0").Files().Awaited)
+	fixture.Eventually(t, s.partition("t-0").Awaited)
 	teststore.Produce(t, s.partition("t-0"), "from a file")
 	if got := receive[*kmsg.FetchResponse](w, poll).Topics[0].Partitions[0]; !bytes.Contains(got.RecordBatches, []byte("from a file")) {
 		t.Errorf("got %+v", got)

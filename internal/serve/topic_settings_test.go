@@ -53,7 +53,7 @@ func TestEmptyPolicy(t *testing.T) {
 		s = s.restart()
 		p := s.partition("t-0")
 		shown := s.source.TopicConfig(s.source.Catalog(false).ByName["t"])["cleanup.policy"]
-		if c := p.Files().Config(); c.Compact || c.Delete || shown != (config.Value{Source: config.SourceTopic}) {
+		if c := p.Config(); c.Compact || c.Delete || shown != (config.Value{Source: config.SourceTopic}) {
 			t.Fatalf("the policy is %+v, with %+v", shown, c)
 		}
 		teststore.Produce(t, p, "a", "b")

@@ -40,7 +40,7 @@ func appendRecord(ctx context.Context, to Target, router format.Router, r format
 	return err
 }
 
-// Append appends records with consecutive offsets and returns the offset of the first one. It
+// Append appends records with consecutive offsets and returns the offset of the first one. They are durable after Sync. It
 // returns ErrTooLarge, partition.ErrReadOnly, layout.ErrDeleted, partition.ErrOffline or an error
 // of the disk. If the disk fails and the records need several segments, some of them may have been
 // stored.

@@ -299,7 +299,7 @@ func (w *bucketWorld) checkLog(s *state, tp naming.TopicPartition, l *fakeLog, c
 		w.t.Fatalf("%s ends at %d, want %d", tp, p.EndOffset(), l.end)
 	}
 	var got, want []byte
-	for _, segment := range p.Files().Segments() {
+	for _, segment := range p.Segments() {
 		content, err := layout.ReadFile(s.disk, segment.Path(layout.SuffixLog))
 		w.must(err)
 		got = append(got, content...)

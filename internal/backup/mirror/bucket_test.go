@@ -138,8 +138,8 @@ func TestLargerThanSpool(t *testing.T) {
 		}
 		w.readNewest(func(s *state) {
 			p, err := s.Partition(naming.TopicPartition{Topic: "table"})
-			if w.must(err); p.Files().Bytes() > size/int64(partitions)/2 {
-				t.Errorf("table-0 wasn't compacted: it has %d bytes", p.Files().Bytes())
+			if w.must(err); p.Bytes() > size/int64(partitions)/2 {
+				t.Errorf("table-0 wasn't compacted: it has %d bytes", p.Bytes())
 			}
 		})
 		w.fill(logs[0], 1, 900, 0)

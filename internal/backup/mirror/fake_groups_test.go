@@ -222,7 +222,7 @@ func (w *world) checkHistory(dir, group, want string) {
 func (w *world) checkPolled(want bool) {
 	w.t.Helper()
 	w.read(dir, naming.GroupsTopic+"-1", func(p *logstore.Partition) {
-		if id := p.Files().TopicID(); strings.HasPrefix(id, backup.PolledPrefix) != want || layout.FormatUUID(layout.ParseUUID(id)) != id {
+		if id := p.TopicID(); strings.HasPrefix(id, backup.PolledPrefix) != want || layout.FormatUUID(layout.ParseUUID(id)) != id {
 			w.t.Errorf("%s has the ID %s", p.Name(), id)
 		}
 	})

@@ -113,7 +113,7 @@ func TestCatchUpMovesGroupThatHasReadNothing(t *testing.T) {
 func TestCatchUpNamesShareGroups(t *testing.T) {
 	t.Parallel()
 	b, s := moved(t, nil)
-	for group, id := range map[byte]string{'s': b.part("a-0").Files().TopicID(), 'o': layout.NewUUID()} {
+	for group, id := range map[byte]string{'s': b.part("a-0").TopicID(), 'o': layout.NewUUID()} {
 		// This is a ShareGroupStatePartitionMetadata with partition 0 of one topic.
 		topic := layout.ParseUUID(id)
 		value := append([]byte{0, 0, 1, 2}, topic[:]...)

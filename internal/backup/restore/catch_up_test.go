@@ -227,7 +227,7 @@ func TestCatchUpRefusesChangedTarget(t *testing.T) {
 		}, "deleted and created again in the target"},
 		"purged": {func(_ *source, s *server) { (&source{Store: s.store, t: s.t}).deleteBefore(1) }, "deleted restored records of a-0"},
 		"truncated": {func(_ *source, s *server) {
-			_, err := teststore.Partition(s.t, s.store, "a-0").Files().TruncateTo(2)
+			_, err := teststore.Partition(s.t, s.store, "a-0").TruncateTo(2)
 			s.must(err)
 		}, "the target has lost restored records before offset 3"},
 	} {
@@ -299,7 +299,7 @@ func TestCatchUpGivesWay(t *testing.T) {
 func TestCatchUpRefusesChangedBackup(t *testing.T) {
 	t.Parallel()
 	truncate := func(b *source) {
-		_, err := b.part("a-0").Files().TruncateTo(2)
+		_, err := b.part("a-0").TruncateTo(2)
 		b.must(err)
 	}
 	for want, change := range map[string]func(*source){

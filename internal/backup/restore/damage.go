@@ -172,7 +172,7 @@ func (r *restore) isRestored(f *check.Finding) bool {
 		return f.TopicPartition == "" || r.partOf(f) != nil
 	}
 	p, err := r.store.FindPartition(tp)
-	return err != nil || p.Files().LogDir() == f.LogDir
+	return err != nil || p.LogDir() == f.LogDir
 }
 
 // handle decides what a finding means for the restore.

@@ -116,7 +116,7 @@ func (r *restore) checkCreated(broker *logstore.Store) error {
 	if err != nil {
 		return nil //nolint:nilerr // it is in another log directory
 	}
-	cluster, err := metalog.Read(log.Files())
+	cluster, err := metalog.Read(log.Log)
 	if err != nil {
 		return fmt.Errorf("read the metadata log in %s: %w", log.LogDir(), err)
 	}

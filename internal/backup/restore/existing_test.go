@@ -72,7 +72,7 @@ func TestExisting(t *testing.T) {
 				t.Errorf("%s has %q, want %q", partition, got, want)
 			}
 		}
-		w := teststore.Partition(t, restored, "a-0").Files().Segments()[0].Walk(0)
+		w := teststore.Partition(t, restored, "a-0").Segments()[0].Walk(0)
 		for w.Next() {
 			if w.Header.PartitionLeaderEpoch != 0 || w.Header.ProducerID < logcopy.Unassigned {
 				t.Errorf("a batch has the header %+v", w.Header)

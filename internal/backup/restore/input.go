@@ -266,7 +266,7 @@ func (b *input) freeze(_ context.Context, p *part) (err error) {
 func (b *input) findTopics(selection status.Selection, names map[string]string) error {
 	logs := map[naming.TopicPartition]*partition.Log{}
 	for _, p := range b.store.Partitions() {
-		logs[p.TopicPartition()] = p.Files()
+		logs[p.TopicPartition()] = p.Log
 	}
 	if err := b.describe(); err != nil {
 		return err

@@ -34,7 +34,7 @@ func (p *purged) lose(value string) aside.Entry {
 	p.t.Helper()
 	p.source.value("a-1", time.Now().UnixMilli(), noProducer, value)
 	p.mirror()
-	_, err := p.source.part("a-1").Files().TruncateTo(1)
+	_, err := p.source.part("a-1").TruncateTo(1)
 	p.must(err)
 	p.mirror()
 	return p.lastSetAside()

@@ -25,7 +25,7 @@ func withMembers(t *testing.T) *source {
 	s.commit(1, noProducer, "g", "a-0", 1)
 	s.commit(1, noProducer, "h", "a-0", 2)
 	value := []byte{0, 0}
-	s.must(grouplog.Append(s.part("__consumer_offsets-0").Files(), []coordinator.Record{
+	s.must(grouplog.Append(s.part("__consumer_offsets-0").Log, []coordinator.Record{
 		{Key: []byte{0, 2, 0, 1, 'g'}, Value: value},
 		{Key: []byte{0, 2, 0, 1, 'g'}},
 		{Key: []byte{0, 5, 0, 1, 'g', 0, 1, '1'}, Value: value},
@@ -99,7 +99,7 @@ func TestMembersInARebalance(t *testing.T) {
 	s := newSource(t, "a-0", "__consumer_offsets-0")
 	for name, changed := range map[string]int64{"stable": 5, "rebalancing": coordinator.InRebalance} {
 		g := coordinator.ClassicGroup{Name: name, Generation: 7, Changed: changed, Members: []coordinator.ClassicMember{{ID: "m"}}}
-		s.must(grouplog.Append(s.part("__consumer_offsets-0").Files(), []coordinator.Record{g.Record()}))
+		s.must(grouplog.Append(s.part("__consumer_offsets-0").Log, []coordinator.Record{g.Record()}))
 	}
 	r := run(t, s.closed(), restore.Options{})
 	got := map[string]int32{}

@@ -176,7 +176,7 @@ func (b *input) transactionLogs() (logs []*partition.Log) {
 		if err != nil {
 			return logs
 		}
-		logs = append(logs, p.Files())
+		logs = append(logs, p.Log)
 	}
 }
 

@@ -142,7 +142,7 @@ func (s *server) refuses(backup string, a attempt, reason string) outcome {
 // batches returns the batches of a partition.
 func (s *server) batches(partition string) (all [][]byte) {
 	s.t.Helper()
-	for _, segment := range teststore.Partition(s.t, s.store, partition).Files().Segments() {
+	for _, segment := range teststore.Partition(s.t, s.store, partition).Segments() {
 		log := make([]byte, segment.Size())
 		s.must(segment.ReadFull(log, 0))
 		for _, b := range batch.All(log) {

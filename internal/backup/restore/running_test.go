@@ -60,7 +60,7 @@ func (s *server) offset(group string) int64 {
 
 func (s *server) setOffset(group string, offset int64) {
 	s.t.Helper()
-	id := layout.ParseUUID(teststore.Partition(s.t, s.store, "a-0").Files().TopicID())
+	id := layout.ParseUUID(teststore.Partition(s.t, s.store, "a-0").TopicID())
 	s.must(s.CommitOffsets(s.t.Context(), group, []cluster.GroupOffset{{Partition: cluster.Partition{TopicID: id}, Topic: "a", Offset: offset}}))
 }
 

@@ -111,7 +111,7 @@ func (r *restore) readSchemas(ctx context.Context, store *logstore.Store, name s
 		if p.TopicPartition().Topic != name {
 			continue
 		}
-		log, err := logcopy.Freeze(p.Files(), true)
+		log, err := logcopy.Freeze(p.Log, true)
 		if err != nil {
 			return err
 		}

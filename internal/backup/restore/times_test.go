@@ -170,7 +170,7 @@ func TestFirstSegmentWithDeletedRecords(t *testing.T) {
 // copyUnchecked copies p-0 without the check that a restore makes of a small backup.
 func copyUnchecked(t *testing.T, dir string, opts logcopy.Options) error {
 	t.Helper()
-	log, err := logcopy.Freeze(teststore.Partition(t, teststore.Open(t, dir, logstore.Options{}), "p-0").Files(), false)
+	log, err := logcopy.Freeze(teststore.Partition(t, teststore.Open(t, dir, logstore.Options{}), "p-0").Log, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -269,7 +269,7 @@ func TestTruncationDuringRestore(t *testing.T) {
 	s := newSource(t, "a-0")
 	s.count("a-0", 8)
 	change := sync.OnceFunc(func() {
-		_, err := s.part("a-0").Files().TruncateTo(7)
+		_, err := s.part("a-0").TruncateTo(7)
 		s.must(err)
 		s.value("a-0", 8, noProducer, "x")
 	})

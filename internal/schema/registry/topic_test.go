@@ -36,7 +36,7 @@ func TestTopicChanges(t *testing.T) {
 			s.register(2, "d")
 		}, "cd"},
 		"truncated": {func(s *site) {
-			_, err := s.topic(registry.DefaultTopic).Files().TruncateTo(1)
+			_, err := s.topic(registry.DefaultTopic).TruncateTo(1)
 			must(s.t, err)
 			s.register(2, "d")
 		}, "ad"},

@@ -125,7 +125,7 @@ func (t *topic) partitionToWrite(known contents) (*logstore.Partition, error) {
 		return nil, err
 	case known.hint != "":
 		return nil, fmt.Errorf(refused+"it may not know all IDs (%s)"+startAnew, t.name, known.hint)
-	case p.Files().Lost() != nil:
+	case p.Lost() != nil:
 		lost := fmt.Errorf(refused+"its last records were lost: restore it, or restart klogfs to go on without them", t.name)
 		return nil, errors.Join(lost, retireLostIDs(p, known))
 	}
@@ -138,7 +138,7 @@ func (t *topic) partitionToWrite(known contents) (*logstore.Partition, error) {
 // retireLostIDs keeps later starts, which don't know of the loss, from using the IDs that the lost records may have had.
 // If another registry has written these, the IDs aren't saved.
 func retireLostIDs(p *logstore.Partition, known contents) error {
-	lost := p.Files().Lost()
+	lost := p.Lost()
 	highest := min(int64(known.Catalog.HighestID())+lost.To-lost.From, math.MaxInt32)
 	retire := catalog.Retire(int32(highest), "")
 	_, err := p.AppendAt(lost.From, format.ProducerRecord{Timestamp: -1, Key: retire.Key, Value: retire.Value})

@@ -39,7 +39,7 @@ func TestEndRaisesTheEpoch(t *testing.T) {
 	if err := s.Add(first, []naming.TopicPartition{a}); !errors.Is(err, ErrFenced) {
 		t.Errorf("a late request of the first transaction: %v", err)
 	}
-	entries, err := teststore.Partition(t, s.store, "a-0").Files().ActiveProducers(t.Context())
+	entries, err := teststore.Partition(t, s.store, "a-0").ActiveProducers(t.Context())
 	if err != nil || len(entries) != 1 || entries[0].ProducerEpoch != second.Epoch {
 		t.Errorf("the marker has left %+v, %v", entries, err)
 	}

@@ -119,7 +119,7 @@ func TestProducerOfOldRecordsIsRemembered(t *testing.T) {
 		if isDuplicate() != want {
 			t.Errorf("after %d checks, the batch is a duplicate: %v", i, !want)
 		}
-		teststore.Partition(t, s.store, "a-0").Files().ExpireIdleProducers(2)
+		teststore.Partition(t, s.store, "a-0").ExpireIdleProducers(2)
 	}
 }
 

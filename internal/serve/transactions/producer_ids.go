@@ -55,7 +55,7 @@ func (ids *producerIDs) take(store *logstore.Store) (int64, error) {
 	if ids.next >= ids.reserved {
 		ids.passOver(time.Now().UnixMicro())
 		for _, p := range store.Partitions() {
-			ids.passOver(p.Files().HighestProducerID(txnstate.FarID))
+			ids.passOver(p.HighestProducerID(txnstate.FarID))
 		}
 		if err := txnstate.WriteProducers(ids.disk, store.LogDirs(), ids.next+block, ids.sameBoot); err != nil {
 			return -1, err

@@ -20,7 +20,7 @@ func (c *Coordinator) recover() {
 	logs := c.store.Partitions()
 	for _, p := range logs {
 		if p.TopicPartition().Topic == naming.TransactionsTopic {
-			c.load(p.Files())
+			c.load(p.Log)
 		}
 	}
 	all, byProducer := c.all(), map[int64]*transaction{}
@@ -35,7 +35,7 @@ func (c *Coordinator) recover() {
 	}
 	for _, p := range logs {
 		if p.Offline() == nil {
-			c.matchOpen(p.Files(), byProducer)
+			c.matchOpen(p.Log, byProducer)
 		}
 	}
 	if len(c.interrupted) > 0 {

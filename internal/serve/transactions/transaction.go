@@ -238,7 +238,7 @@ func (t *transaction) syncPartitions() error {
 func (c *Coordinator) withLog(tp naming.TopicPartition, use func(*partition.Log) error) error {
 	p, err := c.store.FindPartition(tp)
 	if err == nil {
-		err = use(p.Files())
+		err = use(p.Log)
 	}
 	if errors.Is(err, logstore.ErrUnknownTopic) || errors.Is(err, layout.ErrDeleted) {
 		return nil

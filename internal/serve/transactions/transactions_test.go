@@ -98,8 +98,8 @@ func (s site) check(want string, open int) {
 	s.t.Helper()
 	for _, tp := range []naming.TopicPartition{a, b} {
 		p := teststore.Partition(s.t, s.store, tp.String())
-		if got := teststore.Text(s.t, p, format.Values); got != want || len(p.Files().Txns.Open()) != open {
-			s.t.Errorf("%s has %q and the open transactions %v, want %q and %d", tp, got, p.Files().Txns.Open(), want, open)
+		if got := teststore.Text(s.t, p, format.Values); got != want || len(p.Txns.Open()) != open {
+			s.t.Errorf("%s has %q and the open transactions %v, want %q and %d", tp, got, p.Txns.Open(), want, open)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func Log(store *logstore.Store, number int32) (*partition.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.Files(), nil
+	return p.Log, nil
 }
 
 // Append appends records in one batch, so that a crash keeps all or none. It doesn't sync. max.message.bytes doesn't

@@ -96,7 +96,7 @@ func (s *Store) LogSizes(has func(topic string) bool) (all []partition.Status, _
 	for _, p := range s.Store.Partitions() {
 		if tp := p.TopicPartition(); has(tp.Topic) {
 			all = append(all, partition.Status{
-				Topic: tp.Topic, Partition: tp.Partition, LogDir: location.Show(p.LogDir()), Bytes: p.Bytes(), CorruptBatches: p.Files().CorruptBatches(),
+				Topic: tp.Topic, Partition: tp.Partition, LogDir: location.Show(p.LogDir()), Bytes: p.Bytes(), CorruptBatches: p.CorruptBatches(),
 			})
 		}
 	}
@@ -126,7 +126,7 @@ func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Ti
 }
 
 func samplePartition(p *logstore.Partition) activity.Partition {
-	tp, log := p.TopicPartition(), p.Files()
+	tp, log := p.TopicPartition(), p.Log
 	s := activity.Partition{Topic: tp.Topic, Number: tp.Partition, ID: p.ID(), End: activity.Unknown, Bytes: activity.Unknown, AddedBytes: activity.Unknown}
 	if !log.IsReady() {
 		s.Recovery = new(log.Progress())

@@ -36,7 +36,7 @@ func mirrorStatus(store *logstore.Store, d disk.FS) func() *status.Status {
 
 // currentLog is status.FindLog for a partition of the store.
 func currentLog(p *logstore.Partition, end int64) (status.Log, bool) {
-	log := p.Files()
+	log := p.Log
 	if !log.IsReady() {
 		return nil, false
 	}

@@ -81,7 +81,7 @@ func (p localPartition) NewValueWriter(key []byte) source.ValueWriter {
 
 // Identity returns the topic's ID. Brokers before Kafka 2.8 have none, but make a new directory for a new topic.
 func (p localPartition) Identity() string {
-	log := p.Files()
+	log := p.Log
 	if id := log.TopicID(); id != "" || log.Dir.Renumbered() {
 		return id
 	}
@@ -132,7 +132,7 @@ type localOffsets struct{ *partition.Offsets }
 func (o localOffsets) Next(context.Context) bool { return o.Offsets.Next() }
 
 func (p localPartition) Select(f format.Format, only view.Selection) source.Text {
-	only.IsStable = only.IsStable || p.Files().IsResumed()
+	only.IsStable = only.IsStable || p.IsResumed()
 	return localText{p.Partition.Select(f, only)}
 }
 

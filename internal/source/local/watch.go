@@ -82,7 +82,7 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 			all[i].TopicPartition = p.TopicPartition()
 			continue
 		}
-		log, seen := p.Files(), cmp.Or(w.logs[p.ID()], new(seenLog))
+		log, seen := p.Log, cmp.Or(w.logs[p.ID()], new(seenLog))
 		logs[p.ID()] = seen
 		g.Go(func() error {
 			end, err := readableEnd(log, refresh, false)
@@ -178,7 +178,7 @@ func readableEnd(log *partition.Log, refresh, stable bool) (end int64, err error
 
 // knownEnd implements source.Abilities.KnownEnd.
 func knownEnd(p source.Partition) source.KnownEnd {
-	log := p.(localPartition).Files()
+	log := p.(localPartition).Log
 	truncation := log.LastTruncation()
 	end, err := log.ReadableEnd()
 	if cmp.Or(err, log.Offline()) != nil {
@@ -194,7 +194,7 @@ func (s *Store) pollEnds(parts []source.Partition) {
 	}
 	for _, p := range parts {
 		_, _ = s.FindPartition(p.TopicPartition()) // it notices a deletion
-		_ = p.(localPartition).Files().Poll()      // the log is offline after an error
+		_ = p.(localPartition).Poll()              // the log is offline after an error
 	}
 }
 

@@ -61,7 +61,7 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, stable, isO
 	if err != nil {
 		return source.Bounds{}, fmt.Errorf("%s: %w", p.Name(), err)
 	}
-	log := p.Files()
+	log := p.Log
 	truncation := log.LastTruncation()
 	end, err := readableEnd(log, !isOpening, stable || log.IsResumed())
 	if errors.Is(err, partition.ErrLost) && end > 0 && s.SkipsCorrupt() {
@@ -70,7 +70,7 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, stable, isO
 	return source.Bounds{Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation}, err
 }
 
-func newReader(p source.Partition, _ bool) source.Reader { return dirLog{p.(localPartition).Files()} }
+func newReader(p source.Partition, _ bool) source.Reader { return dirLog{p.(localPartition).Log} }
 
 func offsetsOf(ctx context.Context, log source.Bounds, _ format.Format, only view.Selection) (from, to int64, err error) {
 	if only.Since < 0 {

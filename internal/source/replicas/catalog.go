@@ -138,7 +138,7 @@ func (s *Set) findReplicas() (inventory.Contents, map[*partition.Log]*logstore.P
 			if !listed {
 				continue // it has just appeared
 			}
-			log := p.Files()
+			log := p.Log
 			parts[log] = p
 			contents.Replicas = append(contents.Replicas, inventory.Replica{Log: log, TopicID: t.ID})
 			if log.Dir.Marked() && len(contents.Recorded[t.Name].Config) == 0 {

@@ -63,12 +63,12 @@ const recent = 10 * time.Millisecond
 func (l *Log) setReplicas(parts []*logstore.Partition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if slices.EqualFunc(parts, l.replicas, func(p *logstore.Partition, r *replica) bool { return p.Files() == r.log }) {
+	if slices.EqualFunc(parts, l.replicas, func(p *logstore.Partition, r *replica) bool { return p.Log == r.log }) {
 		return
 	}
 	l.replicas, l.checked = make([]*replica, len(parts)), time.Time{}
 	for i, p := range parts {
-		l.replicas[i] = &replica{log: p.Files(), shortened: -1}
+		l.replicas[i] = &replica{log: p.Log, shortened: -1}
 	}
 	l.best.CompareAndSwap(nil, l.replicas[0])
 }

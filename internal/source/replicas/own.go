@@ -108,7 +108,7 @@ func (o *own) update(c *source.Catalog, name string) {
 		if err != nil {
 			break // it has just been deleted
 		}
-		if number < len(before) && before[number].(*Log).files() == p.Files() {
+		if number < len(before) && before[number].(*Log).files() == p.Log {
 			t.Logs = append(t.Logs, before[number])
 			continue
 		}

@@ -242,7 +242,7 @@ func (c *clients) read(store *logstore.Store) (flushed map[string]ackedRecord, c
 	flushed, counts = map[string]ackedRecord{}, map[int]int{}
 	for _, p := range store.Partitions() {
 		tp := p.TopicPartition()
-		if stable, err := p.Files().LastStableOffset(); err != nil || stable != p.EndOffset() {
+		if stable, err := p.LastStableOffset(); err != nil || stable != p.EndOffset() {
 			c.t.Errorf("%s has an open transaction at %d: %v", tp, stable, err)
 		}
 		if strings.HasPrefix(tp.Topic, "__") {

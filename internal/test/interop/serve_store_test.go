@@ -76,12 +76,12 @@ func commitHalf(t *testing.T, dir, id string) {
 	store := teststore.Open(t, dir, logstore.Options{})
 	defer teststore.Close(t, store)
 	log := teststore.Partition(t, store, naming.TransactionsTopic+"-0")
-	states, err := txnstate.ReadStates(log.Files(), func(err error) { t.Error(err) })
+	states, err := txnstate.ReadStates(log.Log, func(err error) { t.Error(err) })
 	s := states[id]
 	s.Status = coordinator.PrepareCommit
 	value, invalid := s.Value()
 	_, appended := log.Append(format.ProducerRecord{Key: coordinator.TransactionalIDKey(id), Value: value})
-	if err := errors.Join(err, invalid, appended, teststore.Partition(t, store, "a-0").Files().EndTransaction(s.ProducerID, s.Epoch, batch.ControlCommit)); err != nil {
+	if err := errors.Join(err, invalid, appended, teststore.Partition(t, store, "a-0").EndTransaction(s.ProducerID, s.Epoch, batch.ControlCommit)); err != nil {
 		t.Fatal(err)
 	}
 }

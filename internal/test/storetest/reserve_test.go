@@ -297,7 +297,7 @@ func TestTransactionIndexOnFullDisk(t *testing.T) {
 	if err == nil {
 		err = s.GroupCoordinator().RecordInTransaction(7, 0, "g", map[naming.TopicPartition]groups.Committed{{Topic: "t"}: {}})
 	}
-	if err := errors.Join(err, teststore.Partition(t, s, tp.String()).Files().EndTransaction(7, 0, batch.ControlAbort)); err != nil {
+	if err := errors.Join(err, teststore.Partition(t, s, tp.String()).EndTransaction(7, 0, batch.ControlAbort)); err != nil {
 		t.Fatal(err)
 	}
 	killed := fixture.Copy(t, dir)

@@ -133,7 +133,7 @@ func (j *testJournal) must(err error) {
 
 // live describes the live records of the log: each as its group and type, and a + if it has members.
 func (j *testJournal) live() string {
-	all, err := grouplog.Read(j.t.Context(), teststore.Partition(j.t, j.store, offsetsLog).Files(), func(error) {})
+	all, err := grouplog.Read(j.t.Context(), teststore.Partition(j.t, j.store, offsetsLog).Log, func(error) {})
 	j.must(err)
 	var described []string
 	for _, g := range all {
