@@ -1,10 +1,6 @@
 package fs
 
-import (
-	"klogfs/fs/internal/kernel"
-	"klogfs/internal/search/topictext"
-	"klogfs/internal/source"
-)
+import "klogfs/fs/internal/kernel"
 
 // Package kernel finds these methods of nodes at run time, so a wrong name would switch one off in silence.
 var (
@@ -16,6 +12,3 @@ var (
 
 	_ kernel.Vanishing = (*rawPartitionNode)(nil)
 )
-
-// An open view finds these methods in the same way.
-var _, _ estimatingReader = source.EstimatingReader(nil), (*topictext.Reader)(nil)

@@ -88,7 +88,7 @@ type measurement struct {
 }
 
 // measure returns the length of the text for the program with a name, or errOverLimit.
-func (n *viewNode) measure(request context.Context, name string, text source.MeasurableText, most limit) (int64, error) {
+func (n *viewNode) measure(request context.Context, name string, text sizedText, most limit) (int64, error) {
 	cost, err := awaitText(request, n, func(ctx context.Context) (int64, error) { return text.Unmeasured(ctx, most.bytes) })
 	if err != nil {
 		return 0, err

@@ -49,6 +49,8 @@ type slowText struct{ seconds atomic.Int64 }
 
 func (*slowText) Unmeasured(context.Context, int64) (int64, error) { return 1000, nil }
 
+func (*slowText) Numbering(context.Context) (uint64, error) { return 0, nil }
+
 func (s *slowText) SizeContext(ctx context.Context) (int64, error) {
 	for s.seconds.Load() < 60 {
 		select {

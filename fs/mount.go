@@ -126,10 +126,10 @@ func New(store source.Store, mountPoint string, opts Options) (*Mount, error) {
 		return nil, fmt.Errorf("create mount point: %w", err)
 	}
 	m := &Mount{store: store, opts: opts, log: opts.Log, point: point, started: time.Now(), noPassthrough: map[string]bool{}, removed: removals{log: opts.Log}}
-	m.can = source.AbilitiesOf(store)
-	m.info = m.can.Info()
+	m.can = store.Abilities()
+	m.info = m.store.Info()
 	m.isBucket = slices.ContainsFunc(store.LogDirs(), location.IsBucket)
-	m.recent = recent.NewReader(m.can.Source)
+	m.recent = recent.NewReader(store)
 	m.writing = m.newWriting()
 	for _, dir := range store.LogDirs() {
 		m.noPassthrough[dir] = m.isBucket || system.IsStacked(dir) // the kernel can't read files there without klogfs

@@ -69,7 +69,7 @@ func (n *rootNode) enterTopicRequest(ctx context.Context, out *fuse.EntryOut) (*
 		}
 		switch {
 		case r.Grow != "":
-			err = n.m.can.GrowTopic(ctx, r.Grow, r.Partitions)
+			err = n.m.store.GrowTopic(ctx, r.Grow, r.Partitions)
 		case r.Check != "":
 			err = n.m.checkConfig(ctx, r.Check, r.Config)
 		default:

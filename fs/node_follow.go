@@ -18,6 +18,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // followNode shows the records that are appended after it was opened. Reads wait for them.
@@ -99,7 +100,7 @@ func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.Rea
 }
 
 // read is like Follower.ReadText, but also ends with the context while it waits for a schema or a bucket.
-func (h *followHandle) read(ctx context.Context, size int) ([]byte, source.Buffer, error) {
+func (h *followHandle) read(ctx context.Context, size int) ([]byte, *view.Bytes, error) {
 	if !h.n.m.waitsForSchemas(h.n.format) && !h.n.m.isBucket {
 		return h.f.ReadText(ctx, size)
 	}

@@ -91,7 +91,7 @@ func (n *groupNode) describe(ctx context.Context) (groupStatus, error) {
 	if err != nil {
 		return st, err
 	}
-	members, err := n.m.can.Members(ctx, n.group)
+	members, err := n.m.store.Members(ctx, n.group)
 	if err != nil {
 		return st, err
 	}
@@ -104,5 +104,5 @@ func (n *groupNode) describe(ctx context.Context) (groupStatus, error) {
 		st.Members = &count
 	}
 	st.Partitions = grouplag.Rows(n.group, commits, members, partitions)
-	return st, grouplag.AddAges(ctx, n.m.can.Source, st.Partitions)
+	return st, grouplag.AddAges(ctx, n.m.store, st.Partitions)
 }

@@ -113,17 +113,10 @@ var followFormats = map[string]struct {
 	"follow.decoded.jsonl": {kindFollowDecoded, format.Decoded},
 }
 
-// has reports whether the partition has an entry of a kind. Some need more than a Partition.
-func (n *partitionNode) has(k kind) (ok bool) {
-	switch k {
-	case kindWriteBatch:
-		_, ok = n.p.(source.BatchTarget)
-	case kindSegments:
-		_, ok = n.p.(source.RawPartition)
-	default:
-		ok = true
-	}
-	return ok
+// has reports whether the partition has an entry of a kind.
+func (n *partitionNode) has(k kind) bool {
+	_, hasFiles := n.p.(source.RawPartition)
+	return k != kindSegments || hasFiles
 }
 
 // isPartitionEntry reports whether partition directories have an entry with this name.
@@ -215,7 +208,7 @@ func (n *partitionNode) lookup(ctx context.Context, name string, k kind, id gofs
 	case kindWrite, kindWriteTSV, kindWriteJSONL, kindWriteDecoded, kindWriteBlob:
 		return n.enterWriter(ctx, name, n.p, n.m.newWriter(k, n.p, n.p, schema.ID{}), id, out), 0
 	case kindWriteBatch:
-		return n.enterWriter(ctx, name, n.p, n.p.(source.BatchTarget).NewBatchWriter, id, out), 0
+		return n.enterWriter(ctx, name, n.p, n.p.NewBatchWriter, id, out), 0
 	case kindOffsets:
 		return n.enterDir(ctx, &offsetsNode{dirNode{node: node{m: n.m}}, n.p}, id, out), 0
 	case kindTimes:

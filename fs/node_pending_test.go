@@ -62,7 +62,7 @@ func (p *hangingPartition) Bounds(ctx context.Context) (start, end int64, err er
 }
 
 func (p *hangingPartition) Select(format.Format, view.Selection) source.Text {
-	return hangingText{fakeText{p.fakePartition}, p}
+	return hangingText{fakeText{p: p.fakePartition}, p}
 }
 
 type hangingText struct {

@@ -56,7 +56,7 @@ func (n *node) enterReport(ctx context.Context, id gofs.StableAttr, report func(
 // sample returns the content of tree.SampleFile.
 func (m *Mount) sample(ctx context.Context) (any, error) {
 	m.awaitClosedBriefly(ctx, kernel.AllTopics)
-	s, err := m.can.Sample(ctx)
+	s, err := m.store.Sample(ctx)
 	if err == nil {
 		m.traffic.addTo(s)
 	}
@@ -67,7 +67,7 @@ func (m *Mount) sample(ctx context.Context) (any, error) {
 func (n *partitionNode) newest(ctx context.Context) (any, error) {
 	tp := n.p.TopicPartition()
 	n.m.awaitClosedBriefly(ctx, tp.Topic)
-	return n.m.can.Newest(ctx, tp)
+	return n.m.store.Newest(ctx, tp)
 }
 
 // klogfs cat reads record batches. The mount of a cluster has no raw/, so it has the files below instead.

@@ -14,7 +14,6 @@ import (
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/search/topictext"
-	"klogfs/internal/source"
 	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
@@ -141,13 +140,13 @@ func (n *topicViewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fus
 // currentNumbering is that of a name while a text is open. It changes when the text grows, because the next open gets another order.
 type currentNumbering struct{ *topictext.Text }
 
-// Numbering implements source.NumberedText.
+// Numbering implements sizedText.
 func (c currentNumbering) Numbering(ctx context.Context) (uint64, error) {
 	return c.CurrentNumbering(ctx)
 }
 
 // stat fills in the attributes of a text.
-func (n *topicViewNode) stat(request context.Context, text *topictext.Text, numbered source.NumberedText, a *fuse.Attr) error {
+func (n *topicViewNode) stat(request context.Context, text *topictext.Text, numbered sizedText, a *fuse.Attr) error {
 	thread := kernel.Thread(request)
 	program := thread.Program()
 	size, err := n.sizeOf(request, program, text, n.reader() != nil && n.isOpenIn(thread))

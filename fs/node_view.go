@@ -21,14 +21,10 @@ import (
 
 // viewReader is the part of a TextReader that an open view needs.
 type viewReader interface {
-	ReadText(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error)
-	Close()
-}
-
-// estimatingReader is a viewReader whose size may be an estimate.
-type estimatingReader interface {
+	ReadText(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error)
+	ReadPages(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error)
 	SetUpperHalf(textfile.UpperHalf)
-	ReadPages(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error)
+	Close()
 }
 
 // viewNode shows records of a partition as one text. The text grows, so the kernel must not cache
@@ -182,9 +178,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 	if h.refusesPages(kernel.Of(ctx), off) {
 		return nil, syscall.EINVAL
 	}
-	if r, ok := h.r.(estimatingReader); ok {
-		r.SetUpperHalf(h.n.upperHalf(kernel.Thread(ctx)))
-	}
+	h.r.SetUpperHalf(h.n.upperHalf(kernel.Thread(ctx)))
 	text, buf, err := h.read(ctx, off, len(dest))
 	if err == nil && len(text) < len(dest) && h.mayLackRecords() {
 		text, err = h.readNew(ctx, text, dest, off)
@@ -201,11 +195,11 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 	return reply{text, buf}, 0
 }
 
-func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf source.Buffer, err error) {
+func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf *view.Bytes, err error) {
 	pages := kernel.Of(ctx).FillsPages && !h.n.lacksSize.Load()
 	read := func(ctx context.Context) (r reply, err error) {
-		if estimating, ok := h.r.(estimatingReader); ok && pages {
-			r.b, r.buf, err = estimating.ReadPages(ctx, off, size)
+		if pages {
+			r.b, r.buf, err = h.r.ReadPages(ctx, off, size)
 		} else {
 			r.b, r.buf, err = h.r.ReadText(ctx, off, size)
 		}

@@ -15,12 +15,16 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/format"
+	"klogfs/logstore/view"
 )
 
 // slowReader is a text that takes some time to read, unless the context ends first.
-type slowReader struct{ takes time.Duration }
+type slowReader struct {
+	exactReader
+	takes time.Duration
+}
 
-func (r slowReader) ReadText(ctx context.Context, _ int64, size int) ([]byte, source.Buffer, error) {
+func (r slowReader) ReadText(ctx context.Context, _ int64, size int) ([]byte, *view.Bytes, error) {
 	return make([]byte, size), nil, r.wait(ctx)
 }
 
@@ -82,7 +86,7 @@ func TestSignalsToReaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}}
-			h := n.opened(t.Context(), slowReader{test.takes})
+			h := n.opened(t.Context(), slowReader{takes: test.takes})
 			raw := kernel.New(oneFile{fuse.NewDefaultRawFileSystem(), h}, nil, kernel.Options{})
 			ctx := &fuse.Context{Cancel: test.cancel, Caller: fuse.Caller{Pid: uint32(test.pid)}}
 			b := make([]byte, 10)

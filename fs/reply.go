@@ -3,14 +3,14 @@ package fs
 import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/source"
+	"klogfs/logstore/view"
 )
 
 // reply is the answer to a read. It is written directly from memory; go-fuse would otherwise move
 // it through a pipe.
 type reply struct {
 	b   []byte
-	buf source.Buffer // holds b; may be nil
+	buf *view.Bytes // holds b; may be nil
 }
 
 var (
@@ -34,7 +34,7 @@ func (r reply) Done() {
 	release(r.buf)
 }
 
-func release(buf source.Buffer) {
+func release(buf *view.Bytes) {
 	if buf != nil {
 		buf.Release()
 	}

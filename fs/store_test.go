@@ -15,30 +15,22 @@ import (
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
+	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
 )
 
 // fakeStore is a writable store with one partition in memory. A call of any method that it
 // doesn't have panics.
 type fakeStore struct {
-	lacking
-	*source.Mountable
-	p *fakePartition
-}
-
-type lacking struct{ source.Store }
-
-func newFakeStore(p *fakePartition, info source.Info) fakeStore {
-	return fakeStore{Mountable: &source.Mountable{Can: source.Abilities{Source: fakeSource{info: info}}}, p: p}
-}
-
-type fakeSource struct {
-	source.Source
+	source.Store
 	info source.Info
+	p    *fakePartition
 }
 
-func (s fakeSource) Info() source.Info { return s.info }
+func newFakeStore(p *fakePartition, info source.Info) fakeStore { return fakeStore{info: info, p: p} }
 
+func (s fakeStore) Info() source.Info                             { return s.info }
+func (s fakeStore) Abilities() *source.Abilities                  { return &source.Abilities{} }
 func (s fakeStore) Name() string                                  { return "fake" }
 func (s fakeStore) LogDirs() []string                             { return nil }
 func (s fakeStore) Writable() bool                                { return true }
@@ -58,6 +50,7 @@ type fakePartition struct {
 
 func (p *fakePartition) Name() string       { return "t-0" }
 func (p *fakePartition) ID() uint32         { return 1 }
+func (p *fakePartition) Identity() string   { return "t" }
 func (p *fakePartition) Writable() bool     { return true }
 func (p *fakePartition) Deleted() bool      { return false }
 func (p *fakePartition) Refresh() error     { return nil }
@@ -80,7 +73,7 @@ func (p *fakePartition) Locate(_ context.Context, offset int64) (source.Record, 
 	return fakeRecord{value: p.records[offset], offset: offset}, nil
 }
 
-func (p *fakePartition) Select(format.Format, view.Selection) source.Text { return fakeText{p} }
+func (p *fakePartition) Select(format.Format, view.Selection) source.Text { return fakeText{p: p} }
 
 func (p *fakePartition) Formatter(f format.Format) format.Formatter {
 	return format.Formatter{Format: f}
@@ -102,8 +95,22 @@ func (r fakeRecord) ReadPart(context.Context, record.Part) ([]byte, error) {
 	return []byte(r.value), nil
 }
 
+// exactReader has the methods of a reader whose size is no estimate.
+type exactReader struct{ source.TextReader }
+
+func (exactReader) IsEstimate() bool                { return false }
+func (exactReader) SetUpperHalf(textfile.UpperHalf) {}
+func (exactReader) Text() textfile.Text             { return unshiftedText{} }
+
+type unshiftedText struct{ textfile.Text }
+
+func (unshiftedText) Numbering(context.Context) (uint64, error) { return 0, nil }
+
 // fakeText has the values of a partition, one per line.
-type fakeText struct{ p *fakePartition }
+type fakeText struct {
+	exactReader
+	p *fakePartition
+}
 
 func (t fakeText) text() string {
 	t.p.mu.Lock()
@@ -120,9 +127,15 @@ func (t fakeText) Announce(context.Context) (int64, bool, error) {
 	return int64(len(t.text())), true, nil
 }
 
-func (t fakeText) IsExact(context.Context) (bool, error) { return true, nil }
+func (t fakeText) IsExact(context.Context) (bool, error)            { return true, nil }
+func (t fakeText) Unmeasured(context.Context, int64) (int64, error) { return 0, nil }
+func (t fakeText) Numbering(context.Context) (uint64, error)        { return 0, nil }
 
-func (t fakeText) ReadText(_ context.Context, pos int64, size int) ([]byte, source.Buffer, error) {
+func (t fakeText) ReadPages(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
+	return t.ReadText(ctx, pos, size)
+}
+
+func (t fakeText) ReadText(_ context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
 	return slice([]byte(t.text()), make([]byte, size), pos).b, nil, nil
 }
 
@@ -153,7 +166,7 @@ func TestMountOfAnyStore(t *testing.T) {
 	defer m.Detach()
 	for command, want := range map[string]string{
 		"ls":                                  "README\nerrors\ngroups\nmetrics\nstatus.json\nt-0\ntopics\n",
-		"ls t-0":                              "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.decoded.jsonl\nwrite.jsonl\nwrite.tsv\n",
+		"ls t-0":                              "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.batch\nwrite.blob\nwrite.decoded.jsonl\nwrite.jsonl\nwrite.tsv\n",
 		"cat t-0/offset/1":                    "one",
 		"ls raw control":                      "",
 		"grep -c inotify.:.false status.json": "1\n", // a Go program has no child

@@ -25,12 +25,8 @@ type viewNumber struct {
 
 // viewNumber returns the number of the view with a path.
 func (m *Mount) viewNumber(p source.Partition, k kind, name string) viewNumber {
-	identity := fmt.Sprint(p.ID())
-	if p, ok := p.(source.IdentifiedPartition); ok {
-		identity = p.Identity()
-	}
 	// The numbering of the text tells the isolation levels apart. Without the false, all views would get new numbers.
-	return viewNumber{k, fingerprint.OfNames(identity, name, fmt.Sprint(false, m.store.SkipsCorrupt(), format.Version))}
+	return viewNumber{k, fingerprint.OfNames(p.Identity(), name, fmt.Sprint(false, m.store.SkipsCorrupt(), format.Version))}
 }
 
 // id returns the identity of the view with a numbering of its text.
@@ -42,12 +38,11 @@ func (v viewNumber) id(numbering uint64) gofs.StableAttr {
 // renumber sets the inode number for the numbering of a text. Programs that stream save no positions, and keep the
 // number of the node. Otherwise tail -F would print all records again after each deletion, and cp would refuse a
 // file that changes between its stat and its open.
-func (n *viewNode) renumber(request context.Context, program caller.Program, text any) error {
-	numbered, ok := text.(source.NumberedText)
-	if !ok || program.Use != caller.Unknown && program.Use != caller.Lists {
+func (n *viewNode) renumber(request context.Context, program caller.Program, text sizedText) error {
+	if program.Use != caller.Unknown && program.Use != caller.Lists {
 		return nil
 	}
-	numbering, err := awaitText(request, n, numbered.Numbering)
+	numbering, err := awaitText(request, n, text.Numbering)
 	if err == nil {
 		ino := n.number.id(numbering).Ino
 		kernel.Of(request).Ino = ino

@@ -58,10 +58,9 @@ func (n *viewNode) enterAgain(ctx context.Context, out *fuse.EntryOut) (*gofs.In
 func (n *viewNode) measureBriefly(request context.Context, estimate announced) announced {
 	ctx, cancel := context.WithTimeout(request, timelimit.Of(lookupPatience))
 	defer cancel()
-	if text, ok := estimate.text.(source.MeasurableText); ok {
-		if size, err := text.SizeContext(ctx); err == nil { // else the next stat goes on, and gets the error
-			estimate.bytes, estimate.exact = size, true
-		}
+	if size, err := estimate.text.SizeContext(ctx); err == nil { // else the next stat goes on, and gets the error
+		estimate.bytes = size
+		estimate.exact = true
 	}
 	return estimate
 }

@@ -24,14 +24,21 @@ const (
 	estimateForNone = "none"
 )
 
+// sizedText is the part of a source.Text that the texts of open files and of topics have, too.
+type sizedText interface {
+	Unmeasured(ctx context.Context, most int64) (int64, error)
+	SizeContext(ctx context.Context) (int64, error)
+	Numbering(ctx context.Context) (uint64, error)
+}
+
 // announced is a size that is known at once.
 type announced struct {
 	bytes int64
 	exact bool
-	// text is what the size is of. It may be a source.MeasurableText, a source.NumberedText and a source.StableText.
-	text any
+	// text is what the size is of. It may be a source.StableText.
+	text sizedText
 	// reader is nil unless the file is open.
-	reader source.EstimatingReader
+	reader source.TextReader
 }
 
 // announce returns the size that the open files have. If no file is open, it returns that of the current text.
@@ -42,10 +49,9 @@ func (n *viewNode) announce(request context.Context) (announced, error) {
 	return awaitText(request, n, func(ctx context.Context) (size announced, err error) {
 		if r, ok := n.reader().(source.TextReader); ok {
 			size.bytes, err = r.SizeContext(ctx)
-			size.exact = true
-			if r, ok := r.(source.EstimatingReader); ok {
-				size.exact, size.text, size.reader = !r.IsEstimate(), r.Text(), r
-			}
+			size.exact = !r.IsEstimate()
+			size.text = r.Text()
+			size.reader = r
 			if !errors.Is(err, fs.ErrClosed) { // it may have been closed since
 				return size, err
 			}
@@ -84,8 +90,7 @@ type told struct {
 // sizeFor returns the size for a program, if the announced one is an estimate.
 func (n *viewNode) sizeFor(request context.Context, program caller.Program, estimate announced) (size int64, exact bool, err error) {
 	thread := kernel.Thread(request)
-	text, ok := estimate.text.(source.MeasurableText)
-	if !ok || n.upperHalf(thread) == textfile.FromEnd {
+	if n.upperHalf(thread) == textfile.FromEnd {
 		return estimate.bytes, false, nil
 	}
 	r, tell := estimate.reader, n.tell
@@ -97,7 +102,7 @@ func (n *viewNode) sizeFor(request context.Context, program caller.Program, esti
 		return 0, false, err
 	}
 	if use == caller.Unknown || use == caller.NeedsSize {
-		size, err := n.measure(request, program.Name, text, n.m.limitFor(use, r != nil))
+		size, err := n.measure(request, program.Name, estimate.text, n.m.limitFor(use, r != nil))
 		if err == nil {
 			tell(func(t *told) { t.misled, t.measured = false, true })
 		}
@@ -122,7 +127,7 @@ func (n *viewNode) isOpenIn(thread caller.ID) bool {
 }
 
 // useOf returns what a program does with the size. r is nil unless it has the file open.
-func (n *viewNode) useOf(request context.Context, program caller.Program, r source.EstimatingReader) (caller.Use, error) {
+func (n *viewNode) useOf(request context.Context, program caller.Program, r source.TextReader) (caller.Use, error) {
 	use, names := program.Use, n.m.opts.EstimateFor
 	if use == caller.Lists && r != nil { // such as sysseek of zsh
 		use = caller.Unknown
@@ -153,7 +158,7 @@ func (n *viewNode) useOf(request context.Context, program caller.Program, r sour
 }
 
 // reaches reports whether the text is as long as a program's jump. It measures only what the program passes anyway.
-func (n *viewNode) reaches(request context.Context, program caller.Program, r source.EstimatingReader) (bool, error) {
+func (n *viewNode) reaches(request context.Context, program caller.Program, r source.TextReader) (bool, error) {
 	if program.Reach == 0 {
 		return true, nil
 	}

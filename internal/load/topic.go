@@ -24,7 +24,7 @@ type topic struct {
 
 // openTopic also checks the partition, so that even an empty input finds a mistake.
 func openTopic(ctx context.Context, s source.Source, newest *recent.Reader, name string, only *int32) (*topic, error) {
-	to, err := source.OpenDestination(ctx, s, name)
+	to, err := s.OpenDestination(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -11,14 +11,11 @@ import (
 	"klogfs/logstore/partition"
 	"klogfs/logstore/raw"
 	"klogfs/logstore/record"
-	"klogfs/logstore/textfile"
 )
 
-// Abilities is what a mount uses beyond the methods of a Store. Only Source is always set. If a store lacks one of the
-// others, its mount lacks the files for it.
+// Abilities is what a mount uses beyond the methods of a Store. If a store lacks one of them, its mount
+// lacks the files for it.
 type Abilities struct {
-	// Source is the store itself.
-	Source
 	// Describe adds what the store knows to the status of its mount.
 	Describe func(*tree.Status)
 	// Metrics sends the metrics of the store.
@@ -65,25 +62,6 @@ type KnownEnd struct {
 	Truncation *partition.Truncation
 }
 
-// mountable lets AbilitiesOf find the abilities of a Store.
-type mountable interface{ abilities() *Abilities }
-
-var _ mountable = (*Mountable)(nil)
-
-// Mountable is embedded by each Store.
-type Mountable struct{ Can Abilities }
-
-func (m *Mountable) abilities() *Abilities { return &m.Can }
-
-// AbilitiesOf returns the abilities of a store. A type that wraps one gets none that would bypass its methods.
-func AbilitiesOf(s Store) *Abilities {
-	can := s.abilities()
-	if any(s) == any(can.Source) {
-		return can
-	}
-	return &Abilities{Source: can.Source, AfterTopicChange: can.AfterTopicChange}
-}
-
 // RawStore shows the files of a store as those of a single log directory.
 type RawStore interface {
 	// CheckLogDirs returns an error while a listing may lack files, because a log directory is gone.
@@ -110,9 +88,6 @@ type KeyedTopic interface {
 // PreparedTarget is a Target that must learn its configuration from a cluster before each write.
 type PreparedTarget interface{ Prepare(ctx context.Context) }
 
-// BatchTarget is a Partition that takes record batches.
-type BatchTarget interface{ NewBatchWriter() Writer }
-
 // RawPartition is a Partition whose files can be shown.
 type RawPartition interface {
 	Partition
@@ -136,12 +111,6 @@ type StoredPartition interface {
 	ResidentBytes() (int64, bool)
 }
 
-// IdentifiedPartition is a Partition that can be told from an earlier one with its name.
-type IdentifiedPartition interface {
-	// Identity is the same in every mount.
-	Identity() string
-}
-
 // FetchedPartition is a Partition whose batches are fetched, and not in files.
 type FetchedPartition interface {
 	Partition
@@ -157,32 +126,8 @@ type StoredRecord interface {
 	Span() (*record.Span, bool, error)
 }
 
-// MeasurableText is a Text whose size may be an estimate.
-type MeasurableText interface {
-	// Unmeasured returns about how many bytes of the log SizeContext would read. A result over most is a rough one.
-	Unmeasured(ctx context.Context, most int64) (int64, error)
-	// SizeContext returns the length of the text.
-	SizeContext(ctx context.Context) (int64, error)
-}
-
-// NumberedText is a Text that can shift.
-type NumberedText interface {
-	// Numbering changes when records get other positions. It is the same in every mount.
-	Numbering(ctx context.Context) (uint64, error)
-}
-
 // StableText is a Text that never shifts without notice. Those of a cluster do, when its cleaner runs.
 type StableText interface {
 	// Generation changes when the text shifts.
 	Generation() uint64
-}
-
-// EstimatingReader is the TextReader of a MeasurableText.
-type EstimatingReader interface {
-	Text() textfile.Text
-	IsEstimate() bool
-	HasTail(ctx context.Context, bytes int64) (bool, error)
-	SetUpperHalf(textfile.UpperHalf)
-	// ReadPages is like ReadText, for reads with which the kernel fills its page cache.
-	ReadPages(ctx context.Context, pos int64, size int) (text []byte, buf Buffer, err error)
 }

@@ -2,7 +2,6 @@ package source
 
 import (
 	"context"
-	"fmt"
 
 	"klogfs/logstore/produce"
 )
@@ -25,26 +24,3 @@ type LineLog interface {
 
 // MaxLine is the size of the longest line for a LineLog.
 const MaxLine = 512 << 10
-
-// A DestinationOpener is a Source that takes record batches although it is no Store, as a mount does.
-type DestinationOpener interface {
-	OpenDestination(ctx context.Context, topic string) (Destination, error)
-}
-
-// OpenDestination returns a topic to produce to, or ErrUnknownTopic. Its batches get the codec of Options.Compression,
-// unless the topic demands another one. If the source was opened with ReadOnly, batches can be encoded, but not stored.
-func OpenDestination(ctx context.Context, s Source, topic string) (Destination, error) {
-	switch s := s.(type) {
-	case DestinationOpener:
-		return s.OpenDestination(ctx, topic)
-	case Store:
-		log, err := s.TopicLog(ctx, topic)
-		if err != nil {
-			return nil, err
-		}
-		if to, ok := log.(Destination); ok {
-			return to, nil
-		}
-	}
-	return nil, fmt.Errorf("%s takes no record batches", s.Info().Name)
-}

@@ -70,10 +70,6 @@ func preview(ctx context.Context, p Partition, found Record, r *activity.Record)
 	return nil
 }
 
-// The readers of all stores return a *view.Bytes. textReader converts that.
-
-var _ EstimatingReader = textReader{}
-
 // NewTextReader returns r as a TextReader.
 func NewTextReader(r *textfile.Reader) TextReader { return textReader{r} }
 
@@ -81,16 +77,16 @@ type textReader struct{ *textfile.Reader }
 
 func (r textReader) Again() TextReader { return textReader{r.Reader.Again()} }
 
-func (r textReader) ReadText(ctx context.Context, pos int64, size int) ([]byte, Buffer, error) {
+func (r textReader) ReadText(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
 	return TextOf(r.ReadContext(ctx, pos, size))
 }
 
-func (r textReader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, Buffer, error) {
+func (r textReader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
 	return TextOf(r.Reader.ReadPages(ctx, pos, size))
 }
 
 // TextOf returns the result of a read as that of ReadText.
-func TextOf(b *view.Bytes, err error) ([]byte, Buffer, error) {
+func TextOf(b *view.Bytes, err error) ([]byte, *view.Bytes, error) {
 	if err != nil {
 		return nil, nil, err
 	}

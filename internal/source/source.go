@@ -29,13 +29,16 @@ import (
 )
 
 // A Source is safe for concurrent use. It returns the errors of package logstore, and those of this package. If it is
-// read-only, each change returns logstore.ErrReadOnly.
+// read-only, each change returns partition.ErrReadOnly.
 type Source interface {
 	Info() Info
 	// Log returns the log of a partition, or ErrUnknownTopic.
 	Log(ctx context.Context, tp naming.TopicPartition) (Log, error)
 	// Watch returns a Watcher to read the logs of some topics, which needn't exist yet.
 	Watch(topics Topics) Watcher
+	// OpenDestination returns a topic to produce to, or ErrUnknownTopic. Its batches get the codec of Options.Compression,
+	// unless the topic demands another one. If the source was opened with ReadOnly, batches can be encoded, but not stored.
+	OpenDestination(ctx context.Context, topic string) (Destination, error)
 	Sampler
 	TopicAdmin
 	GroupAdmin

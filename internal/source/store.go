@@ -5,19 +5,22 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/naming"
-	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/record"
+	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
 )
 
 // This file declares what a mount needs. Methods that may wait for a cluster take a context.
 
-// Store holds topic-partitions and consumer groups.
+// Store is a Source that can be mounted.
 type Store interface {
+	Source
+	// Abilities returns what only some stores can do.
+	Abilities() *Abilities
 	// Name is shown by mount and df.
 	Name() string
 	// LogDirs returns the store's log directories, none if it isn't on local disks.
@@ -26,30 +29,25 @@ type Store interface {
 	// ReadsCommitted reports whether readers get only committed records, and SkipsCorrupt whether views skip damage.
 	ReadsCommitted() bool
 	SkipsCorrupt() bool
+
 	// Partition finds a partition. It doesn't look for new records, as Partition.Refresh does.
 	Partition(ctx context.Context, tp naming.TopicPartition) (Partition, error)
 	// Partitions returns all partitions, sorted by topic and number.
 	Partitions(ctx context.Context) []Partition
-	// PreviewConfig tells what Configure would do with valid changes.
-	PreviewConfig(ctx context.Context, topic string, changes map[string]string) (config.Preview, error)
-	TopicStore
-	ConfigStore
-	GroupStore
-	mountable
-}
-
-// TopicStore lists, creates and deletes topics.
-type TopicStore interface {
-	Topic(ctx context.Context, name string) (logstore.Topic, error)
 	// TopicLog returns the topic to produce to.
 	TopicLog(ctx context.Context, name string) (TopicLog, error)
-	// CreateTopic creates a topic, with num.partitions partitions if partitions is 0.
-	CreateTopic(ctx context.Context, name string, partitions int32, config map[string]string) error
-	DeleteTopic(ctx context.Context, name string) error
 	// AddPartition adds the next partition to a topic, or creates the topic.
 	AddPartition(ctx context.Context, tp naming.TopicPartition) error
 	// DeletePartition deletes the last partition of a topic.
 	DeletePartition(ctx context.Context, tp naming.TopicPartition) error
+	// PreviewConfig tells what Configure would do with valid changes.
+	PreviewConfig(ctx context.Context, topic string, changes map[string]string) (config.Preview, error)
+
+	// AwaitGroups returns when the methods for groups can be called.
+	AwaitGroups(ctx context.Context) error
+	GroupPosition(ctx context.Context, group string, tp naming.TopicPartition) (groups.Position, error)
+	// SyncOffsets makes the committed offsets durable.
+	SyncOffsets(group string) error
 }
 
 // ConfigStore holds the configuration of topics.
@@ -62,22 +60,6 @@ type ConfigStore interface {
 	Configure(ctx context.Context, topic string, changes map[string]string) error
 	// CheckConfig returns the error that Configure would return, as far as that can be known.
 	CheckConfig(ctx context.Context, topic string, changes map[string]string) error
-}
-
-// GroupStore holds the committed offsets of consumer groups.
-type GroupStore interface {
-	// AwaitGroups returns when the other methods can be called.
-	AwaitGroups(ctx context.Context) error
-	Groups(ctx context.Context) ([]string, error)
-	// Group returns the offsets that a group has committed, or logstore.ErrUnknownGroup.
-	Group(ctx context.Context, name string) (map[naming.TopicPartition]groups.Committed, error)
-	GroupPosition(ctx context.Context, group string, tp naming.TopicPartition) (groups.Position, error)
-	CommitOffsets(ctx context.Context, group string, offsets map[naming.TopicPartition]int64) error
-	// DeleteOffsets deletes the offsets committed for some partitions, or for all if none is
-	// given.
-	DeleteOffsets(ctx context.Context, group string, partitions ...naming.TopicPartition) error
-	// SyncOffsets makes the committed offsets durable.
-	SyncOffsets(group string) error
 }
 
 // Target is a partition or topic that records can be produced to.
@@ -97,6 +79,7 @@ type Target interface {
 // TopicLog is a topic that records can be produced to.
 type TopicLog interface {
 	Target
+	Destination
 	Partitions() []Partition
 	// Refused returns the last line that was refused, or nil.
 	Refused() *partition.RefusedLine
@@ -105,11 +88,12 @@ type TopicLog interface {
 // Partition is the log of a topic-partition.
 type Partition interface {
 	Target
-	RecordFinder
 	TopicPartition() naming.TopicPartition
 	// ID is unique among all partitions of a store. A partition that is deleted and created again
 	// gets a new one.
 	ID() uint32
+	// Identity tells the partition from an earlier one with its name, and is the same in every mount.
+	Identity() string
 	// AwaitReady waits until the partition can be read and written.
 	AwaitReady(ctx context.Context) error
 	// AwaitTransactions waits until it is known which records are committed, if that matters to readers.
@@ -130,11 +114,10 @@ type Partition interface {
 	Select(f format.Format, only view.Selection) Text
 	// Follow returns a reader of the records that are appended from now on.
 	Follow(ctx context.Context, f format.Format) (Follower, error)
-}
+	// NewBatchWriter returns a Writer that takes record batches.
+	NewBatchWriter() Writer
 
-// RecordFinder finds the records of a partition. Without a matching record, its methods return
-// logstore.ErrNoRecord.
-type RecordFinder interface {
+	// Locate finds a record. Without a matching record, it and the next three methods return layout.ErrNoRecord.
 	Locate(ctx context.Context, offset int64) (Record, error)
 	// Earliest and Latest return the offset of the first and of the last record.
 	Earliest(ctx context.Context) (int64, error)
@@ -177,6 +160,12 @@ type Text interface {
 	Announce(ctx context.Context) (size int64, exact bool, err error)
 	// IsExact reports whether Announce returns the length of the text: no estimate, and no size with gaps.
 	IsExact(ctx context.Context) (bool, error)
+	// Unmeasured returns about how many bytes of the log SizeContext would read. A result over most is a rough one.
+	Unmeasured(ctx context.Context, most int64) (int64, error)
+	// SizeContext returns the length of the text.
+	SizeContext(ctx context.Context) (int64, error)
+	// Numbering changes when records get other positions. It is the same in every mount.
+	Numbering(ctx context.Context) (uint64, error)
 	Open() TextReader
 }
 
@@ -186,19 +175,23 @@ type TextReader interface {
 	SizeContext(ctx context.Context) (int64, error)
 	// ReadText returns size bytes from a position, or fewer if the text ends. The caller must
 	// release buf, if it isn't nil, when it no longer needs the text.
-	ReadText(ctx context.Context, pos int64, size int) (text []byte, buf Buffer, err error)
+	ReadText(ctx context.Context, pos int64, size int) (text []byte, buf *view.Bytes, err error)
+	// ReadPages is like ReadText, for reads with which the kernel fills its page cache.
+	ReadPages(ctx context.Context, pos int64, size int) (text []byte, buf *view.Bytes, err error)
+	// These methods are those of a textfile.Reader.
+	Text() textfile.Text
+	IsEstimate() bool
+	HasTail(ctx context.Context, bytes int64) (bool, error)
+	SetUpperHalf(textfile.UpperHalf)
 	// Again opens the same file again, with the same size.
 	Again() TextReader
 	Close()
 }
 
-// Buffer is memory that can be used again after its release.
-type Buffer interface{ Release() }
-
 // Follower waits for new records, and returns them as text.
 type Follower interface {
 	// ReadText returns up to size bytes, as TextReader.ReadText does. It waits until there are some.
-	ReadText(ctx context.Context, size int) (text []byte, buf Buffer, err error)
+	ReadText(ctx context.Context, size int) (text []byte, buf *view.Bytes, err error)
 	Close()
 }
 

@@ -11,6 +11,10 @@ import (
 type Text interface {
 	// Announce returns a size for the text.
 	Announce(ctx context.Context) (view.Size, error)
+	// Unmeasured, SizeContext and Numbering are like those of a view.View.
+	Unmeasured(ctx context.Context, most int64) (int64, error)
+	SizeContext(ctx context.Context) (int64, error)
+	Numbering(ctx context.Context) (uint64, error)
 	Open() Stream
 	// Part returns the text of the records with offsets from one up to, but not including, another.
 	Part(from, to int64) Text

@@ -33,7 +33,7 @@ func (all *Texts) Follow(ctx context.Context, first source.Partition, f format.F
 func (f *follower) Close() { f.close() }
 
 // ReadText implements source.Follower. If the context is already done, it returns the text that is there.
-func (f *follower) ReadText(ctx context.Context, size int) ([]byte, source.Buffer, error) {
+func (f *follower) ReadText(ctx context.Context, size int) ([]byte, *view.Bytes, error) {
 	reading := ctx
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc

@@ -40,12 +40,12 @@ func (r *Reader) Close() { r.close() }
 func (r *Reader) SetUpperHalf(u textfile.UpperHalf) { r.isMisled.Store(u != textfile.FromStart) }
 
 // ReadText is like that of a source.TextReader. A canceled read doesn't affect later ones.
-func (r *Reader) ReadText(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error) {
+func (r *Reader) ReadText(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
 	return source.TextOf(r.readAt(ctx, pos, size, false))
 }
 
 // ReadPages is like ReadText, for reads with which the kernel fills its page cache.
-func (r *Reader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, source.Buffer, error) {
+func (r *Reader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
 	return source.TextOf(r.readAt(ctx, pos, size, true))
 }
 

@@ -60,7 +60,7 @@ func (t *Text) estimate() int64 {
 	return int64(min(2*most, math.MaxInt64/2)) / page * page
 }
 
-// Unmeasured implements source.MeasurableText. Announce must come first.
+// Unmeasured is like that of a source.Text. Announce must come first.
 func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
 	if err := t.lock(ctx); err != nil {
 		return 0, err
@@ -106,7 +106,7 @@ func (t *Text) canAddUp() bool {
 	return t.index.end == 0 && !isDamaged
 }
 
-// SizeContext implements source.MeasurableText.
+// SizeContext is like that of a source.Text.
 func (t *Text) SizeContext(ctx context.Context) (int64, error) {
 	if err := t.lock(ctx); err != nil {
 		return 0, err
@@ -209,7 +209,7 @@ func (t *Text) checkJump(ctx context.Context, skipped int64) error {
 	return nil
 }
 
-// Numbering implements source.NumberedText. It is the first result of CurrentNumbering, because an open file keeps its positions.
+// Numbering is like that of a source.Text. It is the first result of CurrentNumbering, because an open file keeps its positions.
 func (t *Text) Numbering(ctx context.Context) (uint64, error) {
 	number, err := t.CurrentNumbering(ctx)
 	if err != nil {

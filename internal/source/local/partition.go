@@ -18,16 +18,11 @@ import (
 
 // Without these lines, a renamed method of logstore would silently remove files from a mount.
 var (
-	_ source.KeyedTopic          = localTopic{}
-	_ source.Destination         = localTopic{}
-	_ source.RawPartition        = localPartition{}
-	_ source.StoredPartition     = localPartition{}
-	_ source.BatchTarget         = localPartition{}
-	_ source.IdentifiedPartition = localPartition{}
-	_ source.StoredRecord        = localRecord{}
-	_ source.MeasurableText      = localText{}
-	_ source.NumberedText        = localText{}
-	_ source.StableText          = localText{}
+	_ source.KeyedTopic      = localTopic{}
+	_ source.RawPartition    = localPartition{}
+	_ source.StoredPartition = localPartition{}
+	_ source.StoredRecord    = localRecord{}
+	_ source.StableText      = localText{}
 )
 
 func localPartitions(parts []*logstore.Partition) []source.Partition {
@@ -143,7 +138,7 @@ func (p localPartition) Follow(_ context.Context, f format.Format) (source.Follo
 
 type follower struct{ *view.Follower }
 
-func (f follower) ReadText(ctx context.Context, size int) ([]byte, source.Buffer, error) {
+func (f follower) ReadText(ctx context.Context, size int) ([]byte, *view.Bytes, error) {
 	return source.TextOf(f.Read(ctx, size))
 }
 

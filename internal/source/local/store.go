@@ -27,8 +27,9 @@ import (
 // Store is a source.Source and a source.Store.
 type Store struct {
 	*logstore.Store
-	source.Mountable
 	*activity.Monitor
+	// Can is the result of Abilities.
+	Can source.Abilities
 	// Disk has the log directories.
 	Disk disk.FS
 	// Endpoint is set before the store is mounted, if Kafka's clients use it too.
@@ -74,7 +75,7 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 	s.origin = sync.OnceValue(s.readOrigin)
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
 	s.Can = source.Abilities{
-		Source: s, Describe: s.describe, Metrics: s.collect,
+		Describe: s.describe, Metrics: s.collect,
 		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
 		KnownEnd: knownEnd, PollEnds: s.pollEnds,
 		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
@@ -85,6 +86,8 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 	}
 	return s
 }
+
+func (s *Store) Abilities() *source.Abilities { return &s.Can }
 
 func (s *Store) Info() source.Info {
 	return source.Info{
@@ -124,6 +127,10 @@ func (s *Store) Partitions(context.Context) []source.Partition {
 func (s *Store) TopicLog(_ context.Context, name string) (source.TopicLog, error) {
 	t, err := s.Store.TopicLog(name)
 	return localTopic{t, s}, err
+}
+
+func (s *Store) OpenDestination(ctx context.Context, topic string) (source.Destination, error) {
+	return s.TopicLog(ctx, topic)
 }
 
 func (s *Store) Topic(ctx context.Context, name string) (logstore.Topic, error) {

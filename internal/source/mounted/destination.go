@@ -38,12 +38,11 @@ type destination struct {
 }
 
 var (
-	_ source.DestinationOpener = (*Mount)(nil)
-	_ source.LineLog           = (*partitionWriter)(nil)
-	_ source.PreparedTarget    = (*destination)(nil)
+	_ source.LineLog        = (*partitionWriter)(nil)
+	_ source.PreparedTarget = (*destination)(nil)
 )
 
-// OpenDestination implements source.DestinationOpener. It returns ErrReadOnly if the mount itself takes no records.
+// OpenDestination implements source.Source. It returns ErrReadOnly if the mount itself takes no records.
 func (m *Mount) OpenDestination(_ context.Context, topic string) (source.Destination, error) {
 	if !m.status.Writable {
 		return nil, fmt.Errorf("%s: %w", m.name, partition.ErrReadOnly)

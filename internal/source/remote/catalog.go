@@ -328,6 +328,11 @@ func (s *Store) TopicLog(ctx context.Context, name string) (source.TopicLog, err
 	return s.topic(ctx, name)
 }
 
+// OpenDestination implements source.Source.
+func (s *Store) OpenDestination(ctx context.Context, topic string) (source.Destination, error) {
+	return s.TopicLog(ctx, topic)
+}
+
 // Log implements source.Source.
 func (s *Store) Log(ctx context.Context, tp naming.TopicPartition) (source.Log, error) {
 	return s.partition(ctx, tp)

@@ -16,7 +16,7 @@ import (
 // TestClusterMetricsAreDocumented compares docs/monitoring.md with the metrics of a cluster's mount.
 func TestClusterMetricsAreDocumented(t *testing.T) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(newFakeCluster().open(t, source.Options{}).s.Can.Metrics)
+	registry.MustRegister(newFakeCluster().open(t, source.Options{}).s.can.Metrics)
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

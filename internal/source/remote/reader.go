@@ -162,7 +162,7 @@ func (f *Follower) Close() { f.r.Close() }
 
 // ReadText waits until there is text, and returns at most size bytes of it. If ctx is already done, it returns the text
 // that is there, without waiting for more.
-func (f *Follower) ReadText(ctx context.Context, size int) ([]byte, source.Buffer, error) {
+func (f *Follower) ReadText(ctx context.Context, size int) ([]byte, *view.Bytes, error) {
 	reading := ctx
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc

@@ -27,10 +27,10 @@ import (
 
 // Store is a cluster. It is a source.Source and a source.Store.
 type Store struct {
-	source.Mountable
 	*activity.Monitor
 	nothingPending
 
+	can     source.Abilities
 	client  Client
 	opts    source.Options
 	started time.Time
@@ -71,13 +71,8 @@ type Store struct {
 
 // Without these lines, a renamed method would silently change a mount.
 var (
-	_, _ source.PreparedTarget      = (*Topic)(nil), (*Partition)(nil)
-	_    source.Destination         = (*Topic)(nil)
-	_    source.BatchTarget         = (*Partition)(nil)
-	_    source.FetchedPartition    = (*Partition)(nil)
-	_    source.IdentifiedPartition = (*Partition)(nil)
-	_    source.MeasurableText      = sourceText{}
-	_    source.NumberedText        = sourceText{}
+	_, _ source.PreparedTarget   = (*Topic)(nil), (*Partition)(nil)
+	_    source.FetchedPartition = (*Partition)(nil)
 )
 
 // Limits of the memory of a store.
@@ -110,8 +105,8 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		return nil, err
 	}
 	s.Monitor = &activity.Monitor{Started: s.started, Logs: s.sampleLogs, Commits: s.groupOffsets}
-	s.Can = source.Abilities{
-		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
+	s.can = source.Abilities{
+		Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
 		TopicEnds: s.topicEnds, GroupState: s.groupState, GroupExpires: s.GroupExpires, AfterTopicChange: s.catalog.afterDeletion.Add,
 		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced, KnownEnd: knownEnd, PollEnds: s.pollEnds,
 		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: s.newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
@@ -175,3 +170,6 @@ func (s *Store) newDecoding(ctx context.Context) *batch.Decoding {
 	d.Decoder.Budget, d.Decoder.Expect = s.budget, 0
 	return d
 }
+
+// Abilities implements source.Store.
+func (s *Store) Abilities() *source.Abilities { return &s.can }

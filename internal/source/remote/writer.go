@@ -151,7 +151,7 @@ func (p *Partition) NewValueWriter(key []byte) source.ValueWriter {
 	return produce.NewValueWriter(p, key)
 }
 
-// NewBatchWriter implements source.BatchTarget. The store numbers the batches itself, so they must have no producer ID.
+// NewBatchWriter implements source.Partition. The store numbers the batches itself, so they must have no producer ID.
 func (p *Partition) NewBatchWriter() source.Writer {
 	return produce.NewBatchWriter(p.Name(), p, p.s.budget)
 }
