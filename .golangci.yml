@@ -34,29 +34,75 @@ linters:
     # The layers of docs/internals/architecture.md. Within a layer, Go itself refuses cycles.
     depguard:
       rules:
+        # From the bottom up. Each floor may import only what it lists.
         leaves:
           list-mode: lax
           files: ["**/batch/*.go", "**/index/*.go", "**/logstore/disk/*.go", "**/internal/base/**", "!$test"]
           allow: ["klogfs/internal/base/system"]
           deny:
             - {pkg: "klogfs", desc: "batch, index, disk and base import nothing of klogfs but base/system"}
-        engine:
-          list-mode: lax
-          files: ["**/logstore/**", "**/internal/kafka/**", "!$test"]
-          allow: ["klogfs/internal/base", "klogfs/internal/kafka", "klogfs/internal/logstore"]
-          deny:
-            - {pkg: "klogfs/internal", desc: "the engine and Kafka's protocol know nothing of sources, features or commands"}
         kafka:
           list-mode: lax
           files: ["**/internal/kafka/**", "!$test"]
+          allow: ["klogfs/batch", "klogfs/internal/base", "klogfs/internal/kafka"]
           deny:
-            - {pkg: "klogfs/internal/logstore", desc: "Kafka's protocol stands below the engine"}
-            - {pkg: "klogfs/logstore", desc: "Kafka's protocol stands below the engine; see the packages naming and lasting"}
+            - {pkg: "klogfs", desc: "Kafka's protocol stands below the engine"}
+        engine:
+          list-mode: lax
+          files: ["**/logstore/**", "!$test"]
+          allow: ["klogfs/batch", "klogfs/index", "klogfs/internal/base", "klogfs/internal/kafka/coordinator", "klogfs/internal/kafka/naming", "klogfs/logstore"]
+          deny:
+            - {pkg: "klogfs", desc: "the engine knows no network, and nothing of sources, features or commands"}
+        bucket:
+          list-mode: lax
+          files: ["**/internal/bucket/**", "!$test"]
+          allow: ["klogfs/internal/base", "klogfs/internal/bucket", "klogfs/logstore"]
+          deny:
+            - {pkg: "klogfs", desc: "a bucket is a disk of the engine, below the sources"}
         schemas:
           list-mode: lax
           files: ["**/internal/schema/**", "!$test"]
+          allow: ["klogfs/batch", "klogfs/internal/base", "klogfs/internal/kafka", "klogfs/internal/schema", "klogfs/logstore"]
           deny:
-            - {pkg: "klogfs/internal/source", desc: "schemas stand below the sources, which give them a schema.Origin"}
+            - {pkg: "klogfs", desc: "schemas stand below the sources, which give them a schema.Origin"}
+        # Only the features themselves, and cli, may import them. fs gets a topic's text from search.
+        backup:
+          list-mode: lax
+          files: ["$all", "!**/internal/{backup,cli,test}/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/backup", desc: "only cli uses the backups; source/status has what others know of a mirror"}
+        search:
+          list-mode: lax
+          files: ["$all", "!**/fs/*.go", "!**/internal/{search,cli,test}/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/search", desc: "only cli and fs use the search"}
+        serve:
+          list-mode: lax
+          files: ["$all", "!**/internal/{serve,cli,test}/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/serve", desc: "only cli uses the server; logstore/txnstate reads what a server writes"}
+        commands:
+          list-mode: lax
+          files: ["$all", "!**/main.go", "!**/internal/{cli,test}/**", "!$test"]
+          allow: ["klogfs/fs/internal"]
+          deny:
+            - {pkg: "klogfs/fs", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/cli", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/daemon", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/load", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/top", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/dump", desc: "only cli puts fs, the daemon and the features together"}
+        # Within the backups, mirror and restore stand side by side, above the others.
+        mirror:
+          list-mode: lax
+          files: ["**/internal/backup/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/backup/mirror", desc: "package backup reads what a mirror writes"}
+        restore:
+          list-mode: lax
+          files: ["**/internal/backup/**", "!**/internal/backup/restore/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/backup/restore", desc: "what a restore shares with others belongs in package backup"}
         sources:
           list-mode: lax
           files: ["$all", "!**/internal/source/{local,remote,mounted,replicas,open}/*.go", "!**/internal/cli/*.go", "!**/internal/test/**", "!$test"]
@@ -66,34 +112,6 @@ linters:
             - {pkg: "klogfs/internal/source/mounted", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/replicas", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/open", desc: "use package source; package open chooses the implementation"}
-        features:
-          list-mode: lax
-          files: ["**/internal/source/**", "**/internal/bucket/**", "!$test"]
-          deny:
-            - {pkg: "klogfs/internal/backup/mirror", desc: "features stand above the sources"}
-            - {pkg: "klogfs/internal/backup/restore", desc: "features stand above the sources"}
-            - {pkg: "klogfs/internal/search", desc: "features stand above the sources"}
-            - {pkg: "klogfs/internal/serve", desc: "features stand above the sources"}
-        backups:
-          list-mode: lax
-          files: ["**/internal/backup/**", "**/internal/backup/restore/**", "!$test"]
-          deny:
-            - {pkg: "klogfs/internal/backup/mirror", desc: "package backup reads what a mirror writes"}
-            - {pkg: "klogfs/internal/serve", desc: "package txnstate reads what a server writes"}
-        commands:
-          list-mode: lax
-          files: ["$all", "!**/main.go", "!**/internal/cli/**", "!**/internal/search/{commit,topictext}/**", "!**/internal/test/**", "!$test"]
-          allow: ["klogfs/fs/internal"]
-          deny:
-            - {pkg: "klogfs/fs", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/cli", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/daemon", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/search$", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/load", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/serve$", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/top", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/dump", desc: "only cli puts fs, the daemon and the features together"}
-            - {pkg: "klogfs/internal/backup/restore$", desc: "only cli puts fs, the daemon and the features together"}
         tests:
           list-mode: lax
           files: ["$all", "!**/internal/test/**", "!$test"]
@@ -110,17 +128,17 @@ linters:
           files: ["$all", "!**/fs/*.go", "!**/fs/internal/{kernel,writing}/*.go", "!**/internal/test/**"]
           deny:
             - {pkg: "github.com/hanwen/go-fuse", desc: "only fs, kernel and writing know FUSE"}
-        # The packages below fs: caller, above it kernel, and above both writing.
+        # The packages below fs: caller and touch, above them kernel, and above all writing.
         caller:
           list-mode: lax
-          files: ["**/fs/internal/caller/*.go", "!$test"]
+          files: ["**/fs/internal/{caller,touch}/*.go", "!$test"]
           allow: ["klogfs/internal/base"]
           deny:
-            - {pkg: "klogfs", desc: "caller knows only /proc"}
+            - {pkg: "klogfs", desc: "caller and touch know only the operating system"}
         kernel:
           list-mode: lax
           files: ["**/fs/internal/kernel/*.go", "!$test"]
-          allow: ["klogfs/internal/base", "klogfs/fs/internal/caller"]
+          allow: ["klogfs/internal/base", "klogfs/fs/internal/caller", "klogfs/fs/internal/touch"]
           deny:
             - {pkg: "klogfs", desc: "kernel knows nothing of logs"}
     errcheck:
@@ -193,9 +211,9 @@ linters:
       - path-except: _test\.go
         text: each run of a test must get the same input
       # The rule for log directories holds in the packages that read backups, except in files that write targets and state directories.
-      - path-except: (internal/(restore|serve|backup|source/(local|replicas))|logstore/check)/
+      - path-except: (internal/(serve|backup|source/(local|replicas|status))|logstore/check)/
         text: a log directory may be in a bucket
-      - path: _test\.go
+      - path: _test\.go|internal/backup/mirror/
         text: a log directory may be in a bucket
       - path: internal/backup/restore/(target|dry_run|existing|logcopy/(writer|written|verify)|replay/(journal|notes|offsets|restored|rounds|scripts|state))\.go
         text: a log directory may be in a bucket

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

@@ -1,5 +1,5 @@
 // Package backup reads a backup, for check and restore alike. A backup is some log directories: a mirror, a store, a broker's
-// disks, or a copy of one of them. Package mirror writes one.
+// disks, or a copy of one of them.
 //
 //   - A Medium is where it lies: in directories, or in a bucket (medium.go).
 //   - Identify tells its Kind and its cluster (identity.go). A Mirror has the files at a mirror's root (mirror.go, description.go).
@@ -7,5 +7,6 @@
 //   - InUse tells whether a process writes to it (use.go), and AwaitMirror waits for that process (wait.go).
 //   - Some of its records may lie in directories that a mirror has set aside (set_aside.go).
 //
-// Package status has the format of a mirror's status, and aside that of the directories. Package verdict judges a backup.
+// Below this package, mirror writes a backup, verdict judges one, and restore turns one into a cluster again. Package aside has
+// the format of the directories, and source/status that of a mirror's status.
 package backup

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

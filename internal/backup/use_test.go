@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

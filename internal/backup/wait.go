@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source/status"
 )
 
 // Wait says what AwaitMirror waits for.

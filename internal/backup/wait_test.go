@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 )
 

@@ -7,7 +7,7 @@ import (
 	"klogfs/internal/bucket/blocks"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/history"
-	"klogfs/internal/source"
+	"klogfs/logstore/layout"
 )
 
 // ErrUnfinished is returned by Open while a directory is being uploaded.
@@ -27,10 +27,10 @@ func (e staleError) Error() string { return string(e) }
 
 func (staleError) Unwrap() error { return syscall.ESTALE }
 
-// outageError also matches source.ErrUnavailable. So a search ends, or waits, instead of trying each partition.
+// outageError also matches layout.ErrUnavailable. So a search ends, or waits, instead of trying each partition.
 type outageError struct{ error }
 
-func (e outageError) Unwrap() []error { return []error{e.error, source.ErrUnavailable} }
+func (e outageError) Unwrap() []error { return []error{e.error, layout.ErrUnavailable} }
 
 // inCurrentState calls a function that reads from a tree, and returns the number of the state whose objects it has needed.
 // If one is missing, a follower tries a newer state, in which the pieces may have moved.

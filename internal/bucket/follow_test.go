@@ -10,9 +10,9 @@ import (
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/objects"
-	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
+	"klogfs/logstore/layout"
 )
 
 // soon is the time in which a follower sees a state while they keep coming, and later the time after any pause.
@@ -90,7 +90,7 @@ func TestFollowerSurvivesOutage(t *testing.T) {
 		w.commit()
 		f := w.openFile(w.open(true), "a-0/x")
 		isDown.Store(true)
-		if got, err := contentOf(f); !errors.Is(err, source.ErrUnavailable) {
+		if got, err := contentOf(f); !errors.Is(err, layout.ErrUnavailable) {
 			t.Errorf("got %q, %v", got, err)
 		}
 		for range 10 {

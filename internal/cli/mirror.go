@@ -18,7 +18,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/backup/mirror"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
 	"klogfs/internal/base/system"
@@ -30,6 +29,7 @@ import (
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

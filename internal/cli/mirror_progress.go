@@ -7,8 +7,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/backup/mirror"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/status"
 )
 
 // showMirror calls run, and shows the progress of a mirror until it has caught up. A single run has done that only

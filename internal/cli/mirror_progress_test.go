@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 func TestProgressText(t *testing.T) {

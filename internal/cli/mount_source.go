@@ -15,7 +15,6 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/bucket"
 	"klogfs/internal/daemon"
@@ -23,6 +22,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"

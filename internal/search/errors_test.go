@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	errAway    = fmt.Errorf("t-0 is %w", source.ErrUnavailable)
+	errAway    = fmt.Errorf("t-0 is %w", layout.ErrUnavailable)
 	errDamaged = &batch.CorruptionError{Cause: batch.ErrCRC}
 )
 

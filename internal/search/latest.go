@@ -13,6 +13,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/produce"
 )
 
@@ -90,7 +91,7 @@ func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal er
 			return fatal == nil && j.err == nil && !j.isLast
 		})
 	}
-	if errors.Is(w.err, source.ErrUnavailable) {
+	if errors.Is(w.err, layout.ErrUnavailable) {
 		return w.err // each of the others would wait as long
 	}
 	return fatal

@@ -22,7 +22,7 @@ type Offsets struct {
 
 // limit ends a log at To. A problem beyond that doesn't concern the search.
 func (o *Offsets) limit(p source.State) source.State {
-	if o.To != nil && p.End >= *o.To && !errors.Is(p.Err, source.ErrUnavailable) {
+	if o.To != nil && p.End >= *o.To && !errors.Is(p.Err, layout.ErrUnavailable) {
 		p.End, p.Err = *o.To, nil
 	}
 	return p

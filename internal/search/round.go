@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/bucket/objects"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -115,7 +115,7 @@ func (s *Search) spansOf(parts []source.State) (spans []span) {
 		if r.at.hasEnded {
 			continue
 		}
-		if s.checkPartition(r); r.End <= max(r.at.next, 0) || errors.Is(r.Err, source.ErrUnavailable) {
+		if s.checkPartition(r); r.End <= max(r.at.next, 0) || errors.Is(r.Err, layout.ErrUnavailable) {
 			continue
 		}
 		if r.at.next != unknown { // a follower may still be waiting for the first offset
@@ -159,7 +159,7 @@ func (s *Search) positionOf(p source.State) *position {
 		at.from = s.opts.Offsets.first()
 		if s.isFirstRound {
 			s.startAtCommit(at, p.TopicPartition)
-			if at.firstEnd = p.End; errors.Is(p.Err, source.ErrUnavailable) {
+			if at.firstEnd = p.End; errors.Is(p.Err, layout.ErrUnavailable) {
 				at.firstEnd = unknown
 			}
 		}
@@ -186,7 +186,7 @@ func (s *Search) positionOf(p source.State) *position {
 // checkPartition reports the error of a partition. A follower doesn't report a short absence, such as an election.
 func (s *Search) checkPartition(r span) {
 	const patience = 5 * time.Second
-	away := s.follows && errors.Is(r.Err, source.ErrUnavailable)
+	away := s.follows && errors.Is(r.Err, layout.ErrUnavailable)
 	switch {
 	case !away && !r.at.awaySince.IsZero():
 		r.at.awaySince, r.at.reported = time.Time{}, ""
@@ -208,7 +208,7 @@ func (s *Search) findStarts(ctx context.Context, spans []span) error {
 			continue
 		}
 		g.Go(func() error {
-			if errs[i] = s.findStart(finding, r); errors.Is(errs[i], source.ErrUnavailable) {
+			if errs[i] = s.findStart(finding, r); errors.Is(errs[i], layout.ErrUnavailable) {
 				return errs[i] // each of the others would wait as long
 			}
 			return nil
@@ -239,7 +239,7 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 		return err
 	case errors.Is(err, partition.ErrEndFell): // reportOpen reports the transaction
 		return nil
-	case errors.Is(err, source.ErrUnavailable) && !s.follows: // each partition might wait as long
+	case errors.Is(err, layout.ErrUnavailable) && !s.follows: // each partition might wait as long
 		return err
 	case errors.Is(err, where.ErrEndless):
 		return err
@@ -258,7 +258,7 @@ func (s *Search) reportFailure(at *position, err error) {
 			s.outageReported = time.Now()
 			s.notify(fmt.Errorf("%w: waiting for it", err))
 		}
-	case s.follows && errors.Is(err, source.ErrUnavailable):
+	case s.follows && errors.Is(err, layout.ErrUnavailable):
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
 	case s.follows && errors.Is(err, layout.ErrDeleted):
 		s.report(at, err)

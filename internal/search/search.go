@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/search/match"
 	"klogfs/internal/source"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/view"
 )
 
@@ -238,7 +239,7 @@ func (s *Search) lookAgain(ctx context.Context) ([]source.State, error) {
 		return s.awaitPartitions(ctx)
 	}
 	parts, err := s.watcher.Logs(ctx)
-	if errors.Is(err, source.ErrUnavailable) {
+	if errors.Is(err, layout.ErrUnavailable) {
 		return nil, s.fail(ctx, &s.listing, err)
 	}
 	s.listing.reported = ""

@@ -21,6 +21,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/txn"
 	"klogfs/logstore/view"
 )
@@ -120,7 +121,7 @@ func TestFollowFromTheEnd(t *testing.T) {
 				src, opts := evenSource(t, 2, 3), following()
 				src.logs = append(src.logs, newFake(newLog(2)).logs[0])
 				late := newFake(newLog(3)).logs[0]
-				src.logs[1].err, opts.Tail, opts.Offsets = source.ErrUnavailable, c.tail, c.offsets
+				src.logs[1].err, opts.Tail, opts.Offsets = layout.ErrUnavailable, c.tail, c.offsets
 				runSteps(t, src, opts, nil,
 					func() { src.logs[0].add(t, 1, "a") },
 					func() { src.logs[2].add(t, 1, "b"); src.logs[1].add(t, time.Now().UnixMilli(), "c") },
@@ -143,7 +144,7 @@ func TestFollowRangeOfOffsets(t *testing.T) {
 
 func TestOtherPartitionsDoNotMatter(t *testing.T) {
 	src, opts := evenSource(t, 5, 2), allValues()
-	src.logs[0].err, src.logs[2].readErr = source.ErrUnavailable, errors.New("broken")
+	src.logs[0].err, src.logs[2].readErr = layout.ErrUnavailable, errors.New("broken")
 	src.logs = append(src.logs[:3], src.logs[4])
 	opts.Partitions, opts.Timeout = search.Partitions{{First: 1, Last: 1}}, time.Hour
 	run(t, src, opts).check(t, "1\n6\n", nil)

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"klogfs/internal/source"
+	"klogfs/logstore/layout"
 )
 
 // printTail prints the last records of some spans, and moves their positions to where a follower continues.
@@ -95,7 +95,7 @@ func (s *Search) takeTail(ctx context.Context, spans []span) ([]*backReader, err
 func (s *Search) readBack(ctx context.Context, readers []*backReader) error {
 	err := s.inParallel(ctx, len(readers), func(ctx context.Context, i int) error {
 		b := readers[i]
-		if b.read(ctx, s); errors.Is(b.err, source.ErrUnavailable) && !s.follows {
+		if b.read(ctx, s); errors.Is(b.err, layout.ErrUnavailable) && !s.follows {
 			return b.err // each of the others would wait as long
 		}
 		return nil

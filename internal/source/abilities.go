@@ -3,8 +3,8 @@ package source
 import (
 	"context"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/metric"
+	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/keys"

@@ -3,7 +3,7 @@ package source
 import (
 	"slices"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // CheckComplete returns status.ErrIncomplete if a topic is among those of Incomplete.

@@ -179,8 +179,6 @@ var (
 	ErrTimeout = errors.New("timed out")
 	// ErrTooFewReplicas is returned instead if a partition had fewer replicas in sync than min.insync.replicas.
 	ErrTooFewReplicas = cluster.ErrTooFewReplicas
-	// ErrUnavailable is returned by a Watcher and its logs if the cluster doesn't answer now, but may later.
-	ErrUnavailable = errors.New("not available")
 	// ErrDenied is returned if an ACL is missing, or the cluster rejects the login.
 	ErrDenied = cluster.ErrDenied
 	// ErrUnsupported is returned if the cluster lacks a request.

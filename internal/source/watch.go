@@ -16,6 +16,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/view"
 )
@@ -98,7 +99,7 @@ type Part struct {
 // AwaitLogs returns the logs of a Watcher when all are available, or after a timeout.
 func AwaitLogs(ctx context.Context, w Watcher, timeout time.Duration) ([]State, error) {
 	const pause = 250 * time.Millisecond
-	unavailable := func(s State) bool { return errors.Is(s.Err, ErrUnavailable) }
+	unavailable := func(s State) bool { return errors.Is(s.Err, layout.ErrUnavailable) }
 	for begun := time.Now(); ; {
 		logs, err := w.Logs(ctx)
 		if err != nil || !slices.ContainsFunc(logs, unavailable) || time.Since(begun) >= timeout {

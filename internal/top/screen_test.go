@@ -17,8 +17,8 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/google/go-cmp/cmp"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/partition"
 )

@@ -3,9 +3,9 @@ package top
 import (
 	"fmt"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 )
 
 // state is what happens to a partition. A topic has the highest state of its partitions.

@@ -22,6 +22,8 @@ var (
 	// ErrDeleted is returned if the partition was deleted, by the store or by the broker that
 	// owns it.
 	ErrDeleted = errors.New("partition was deleted")
+	// ErrUnavailable is returned if the cluster or bucket that has the log doesn't answer now, but may later.
+	ErrUnavailable = errors.New("not available")
 	// ErrClosed is returned if the store has been closed.
 	ErrClosed = errors.New("store is closed")
 )

@@ -12,11 +12,11 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/bucket/spool"
 	"klogfs/internal/kafka/quota"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

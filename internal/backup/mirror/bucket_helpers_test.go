@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/objects"
 	"klogfs/internal/bucket/spool"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 	"klogfs/internal/test/testbatch"

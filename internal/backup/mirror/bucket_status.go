@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // committedView describes the bucket while the logs are ahead of it. It answers from copies, so also while replicas wait

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/bucket/spool"
+	"klogfs/internal/source/status"
 )
 
 // A first copy uploads each byte once: it neither compacts logs, nor merges pieces. Spool.Maintain has nothing due on the first day of a

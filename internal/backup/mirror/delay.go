@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

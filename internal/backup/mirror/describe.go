@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )

@@ -15,8 +15,8 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
 )

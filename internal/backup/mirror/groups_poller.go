@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 )
 
 // poller asks the coordinators for the offsets of the groups, while the mirror can't copy __consumer_offsets. It appends

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 )
 
 // A poll also finds out which groups read the copied topics, because a move must not end while they do. The result is a part of

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )

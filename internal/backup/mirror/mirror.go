@@ -27,12 +27,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )

@@ -2,9 +2,9 @@ package mirror
 
 import (
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 )
 
 // initialPartitions returns the partitions in the first metadata of a run whose copy has yet to begin: the mirror is new,

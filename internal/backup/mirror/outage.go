@@ -3,8 +3,8 @@ package mirror
 import (
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 )
 
 // outageError is the one problem of a mirror that no broker answers.

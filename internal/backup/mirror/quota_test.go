@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/quota"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/partition"
 )
 

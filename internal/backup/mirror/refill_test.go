@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // TestStatusOfGroupsAhead: a status whose groups may be ahead vouches for no log, however its problem is worded. Commit 40a4ce94

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/quota"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )

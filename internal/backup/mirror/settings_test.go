@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"

@@ -8,8 +8,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/backup/verdict"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"

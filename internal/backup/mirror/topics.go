@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // upToDate keeps status.Summary.UpToDate. The time only advances when all partitions have caught up and are synced, so

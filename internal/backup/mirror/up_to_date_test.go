@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 )
 
 // never is the age of a copy that has never been up to date.

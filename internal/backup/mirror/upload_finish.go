@@ -8,8 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

@@ -9,8 +9,8 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/status"
 )
 
 // findSetAside returns the log directories to restore. If the only selected topic was deleted, that is the copy that the mirror

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"

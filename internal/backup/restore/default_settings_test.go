@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // TestDefaultSettings: a restore names the selected topics whose settings the mirror has never read, and no others.

@@ -11,12 +11,12 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/backup/restore/replay"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 )
 
 // quiet is how long the old cluster must have got no record and no commit. Kafka's consumers commit that often by default.

@@ -7,9 +7,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"
 )

@@ -3,7 +3,7 @@ package restore
 import (
 	"fmt"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // selects reports whether a topic of the backup is restored, as Options.Topics describes it.

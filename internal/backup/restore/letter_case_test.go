@@ -9,8 +9,8 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

@@ -9,9 +9,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source/grouplog"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"

@@ -13,10 +13,10 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txnstate"

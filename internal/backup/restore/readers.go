@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"klogfs/internal/backup/restore/checklist"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

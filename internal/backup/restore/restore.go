@@ -41,9 +41,9 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/restore/logcopy"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/check"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"

@@ -10,8 +10,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/backup/restore/replay"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 )
 
 // RunningOptions are the options of IntoCluster besides Options.

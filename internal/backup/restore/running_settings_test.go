@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"klogfs/internal/backup/restore"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"

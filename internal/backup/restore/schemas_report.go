@@ -7,8 +7,8 @@ import (
 
 	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/backup/restore/schemas"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/status"
 )
 
 // refuse returns an error, or only warns if the user wants to go on. Each line of advice is an error of its own, so that

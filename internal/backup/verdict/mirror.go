@@ -9,10 +9,10 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

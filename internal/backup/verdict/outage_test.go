@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // An outage excuses only a backup that had everything when the outage began.

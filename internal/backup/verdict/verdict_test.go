@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"klogfs/internal/backup"
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/source/status"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"

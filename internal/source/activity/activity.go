@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/quota"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/partition"
 )
 

@@ -71,17 +71,17 @@ func (c *Catalog) State(topic string, end tree.End, f Fetcher) source.State {
 	p := source.State{Reader: log, TopicPartition: key.TopicPartition, TopicID: end.TopicID, End: end.Offset, Truncation: log.truncation}
 	p.LogEnd = end.Offset + end.Waiting
 	if end.Temporary {
-		p.Err = fmt.Errorf("%s is %w: %s", p.TopicPartition, source.ErrUnavailable, end.Error)
+		p.Err = fmt.Errorf("%s is %w: %s", p.TopicPartition, layout.ErrUnavailable, end.Error)
 	} else if end.Error != "" {
 		p.Err = fmt.Errorf("%s: %s", p.TopicPartition, end.Error)
 	}
 	return p
 }
 
-// UnavailableIf adds source.ErrUnavailable to an error with a cause.
+// UnavailableIf adds layout.ErrUnavailable to an error with a cause.
 func UnavailableIf(err, cause error) error {
 	if errors.Is(err, cause) {
-		return fmt.Errorf("the cluster is %w: %w", source.ErrUnavailable, err)
+		return fmt.Errorf("the cluster is %w: %w", layout.ErrUnavailable, err)
 	}
 	return err
 }
@@ -144,7 +144,7 @@ func (l *fetchedLog) Read(ctx context.Context, only view.Selection, size int) (s
 	case header.TopicID != layout.ParseUUID(l.topicID):
 		return source.Part{}, fmt.Errorf("%s: %w", l.TopicPartition, layout.ErrDeleted)
 	case header.Truncations != int64(l.truncations):
-		return source.Part{}, fmt.Errorf("the rest of %s is %w: an unclean election has truncated it", l.TopicPartition, source.ErrUnavailable)
+		return source.Part{}, fmt.Errorf("the rest of %s is %w: an unclean election has truncated it", l.TopicPartition, layout.ErrUnavailable)
 	}
 	decode := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
 		return func(yield func(*batch.Records, error) bool) {

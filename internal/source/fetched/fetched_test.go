@@ -5,7 +5,6 @@ import (
 	"errors"
 	"testing"
 
-	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/view"
@@ -28,7 +27,7 @@ func TestFetchFromChangedLog(t *testing.T) {
 	id := layout.ParseUUID(end.TopicID)
 	for header, want := range map[tree.FetchHeader]error{
 		{TopicID: id, Truncations: 1}:          nil,
-		{TopicID: id, Truncations: 2}:          source.ErrUnavailable,
+		{TopicID: id, Truncations: 2}:          layout.ErrUnavailable,
 		{TopicID: [16]byte{1}, Truncations: 1}: layout.ErrDeleted,
 	} {
 		c := NewCatalog(nil, nil)

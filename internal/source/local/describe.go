@@ -7,11 +7,11 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"

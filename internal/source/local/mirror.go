@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -43,7 +43,7 @@ func currentLog(p *logstore.Partition, end int64) (status.Log, bool) {
 	if log.EndOffset() < end {
 		_ = log.Poll() // a run may have ended since the last look; Offline has the error
 	}
-	return log, !errors.Is(log.Offline(), source.ErrUnavailable) // an outage says nothing about the log
+	return log, !errors.Is(log.Offline(), layout.ErrUnavailable) // an outage says nothing about the log
 }
 
 // refusedTopics returns source.Abilities.Incomplete.

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
+	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

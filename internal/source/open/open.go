@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
@@ -24,6 +23,7 @@ import (
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/remote"
 	"klogfs/internal/source/replicas"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 )
 

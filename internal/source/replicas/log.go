@@ -90,7 +90,7 @@ func (l *Log) refresh(maxAge time.Duration) (*replica, error) {
 	best := l.elect()
 	if best.err == nil {
 		l.known.Store(best)
-	} else if old.err == nil && errors.Is(best.err, source.ErrUnavailable) { // clients get only a code
+	} else if old.err == nil && errors.Is(best.err, layout.ErrUnavailable) { // clients get only a code
 		l.set.log.Error("partition can't be served until the bucket answers", slog.Any("cause", best.err))
 	}
 	l.best.Store(best)

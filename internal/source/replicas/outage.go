@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"klogfs/internal/source"
+	"klogfs/logstore/layout"
 )
 
 // patience keeps a bucket that doesn't answer from holding up Metadata. Looks at the bucket run in the background, and
@@ -75,7 +76,7 @@ func (l *Log) lastState() (source.LogState, error) {
 	r := l.best.Load()
 	known := l.known.Load()
 	switch {
-	case known != nil && (r.err == nil || errors.Is(r.err, source.ErrUnavailable)):
+	case known != nil && (r.err == nil || errors.Is(r.err, layout.ErrUnavailable)):
 		return known.LogState, nil
 	case r.err != nil:
 		return r.LogState, r.err

@@ -3,9 +3,9 @@ package tree
 import (
 	"time"
 
-	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"

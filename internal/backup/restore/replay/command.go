@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/source/status"
 )
 
 // Choice is what the command of a journal says about topics.
