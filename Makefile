@@ -172,7 +172,9 @@ bench:
 	internal/test/bench/restore.sh
 
 # Mounts a store in a temporary directory to try things out, until Ctrl-C.
-demo: build
+demo:
+	@echo "Building klogfs. The first build takes a few minutes, and later ones take seconds."
+	@$(MAKE) --no-print-directory build
 	@PATH="$(CURDIR)/bin:$$PATH" examples/quickstart.sh --stay
 
 # Also removes the progress of make soak, the test programs that toolexec.sh keeps, and the stores that failed tests have saved.

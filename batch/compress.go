@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"io"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/snappy"
@@ -17,8 +18,12 @@ type compressors struct {
 	out   bytes.Buffer
 	level int
 	gzip  *gzip.Writer
-	lz4   *lz4.Writer
-	zstd  *zstd.Encoder
+	// The libraries' types have generic parts, which Go would compile again for each package that can reach a Builder.
+	lz4 interface {
+		io.WriteCloser
+		Reset(io.Writer)
+	}
+	zstd interface{ EncodeAll(src, dst []byte) []byte }
 }
 
 // compress compresses src and appends the result to dst. level is as in BuilderOptions.
@@ -73,7 +78,7 @@ func (c *compressors) writeGzip(src []byte) error {
 // Kafka's reader requires that (org.apache.kafka.common.compress.Lz4BlockInputStream).
 func (c *compressors) writeLZ4(src []byte) error {
 	if c.lz4 == nil {
-		c.lz4 = lz4.NewWriter(nil)
+		w := lz4.NewWriter(nil)
 		options := []lz4.Option{
 			lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false), lz4.ConcurrencyOption(1),
 		}
@@ -83,9 +88,10 @@ func (c *compressors) writeLZ4(src []byte) error {
 		if c.level != 0 && c.level != kafkaDefault {
 			options = append(options, lz4.CompressionLevelOption(lz4Level(c.level)))
 		}
-		if err := c.lz4.Apply(options...); err != nil {
+		if err := w.Apply(options...); err != nil {
 			return err
 		}
+		c.lz4 = w
 	}
 	c.lz4.Reset(&c.out)
 	if _, err := c.lz4.Write(src); err != nil {
@@ -113,10 +119,13 @@ func (c *compressors) makeZstd() error {
 	if c.level != 0 {
 		level = zstd.EncoderLevelFromZstd(c.level)
 	}
-	var err error
-	c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
+	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
 		zstd.WithWindowSize(zstdWindow), zstd.WithLowerEncoderMem(true)) // otherwise it keeps twice its window
-	return err
+	if err != nil {
+		return err
+	}
+	c.zstd = encoder
+	return nil
 }
 
 // appendXerial compresses src in the snappy format of Java, in blocks of 32 KiB.

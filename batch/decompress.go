@@ -17,8 +17,14 @@ import (
 type decompressors struct {
 	in   bytes.Reader
 	gzip *gzip.Reader
-	lz4  *lz4.Reader
-	zstd *zstd.Decoder
+	// These are interfaces for the same reason as in compressors.
+	lz4 interface {
+		io.Reader
+		Reset(io.Reader)
+	}
+	zstd interface {
+		DecodeAll(src, dst []byte) ([]byte, error)
+	}
 }
 
 // decompress decompresses src and appends the result to dst, without growing dst. It
