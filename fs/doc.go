@@ -1,14 +1,15 @@
 // Package fs serves a store as a file system through FUSE. It knows no rules of the log: a node translates a file operation
-// into calls of the store. Three packages below it have the rest, and none of them knows a node's type:
+// into calls of the store. Four packages below it have the rest, and none of them knows a node's type:
 //
 //	internal/kernel    takes each request from the kernel, and passes it to a node
 //	internal/writing   has the open files that produce
 //	internal/caller    looks up the caller of a request in /proc
+//	internal/touch     makes inotify events, in a child process
 //
 // The mount:
 //
 //	mount.go           mounting, options, unmounting; with mountpoint.go and fusermount.go
-//	store.go           what it needs from a store; writing.go: what package writing needs from it
+//	writing.go         what package writing needs from it
 //	errno.go           errors as errnos; errors_file.go and removals.go tell the user more
 //	late.go            waiting for what was just closed; abandon.go: leaving a wait behind
 //	open_memory.go     the memory of open files

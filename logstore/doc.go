@@ -18,6 +18,9 @@
 //     which consumer groups have read it.
 //   - clean deletes it when its key has a newer record, or partition deletes it when its retention ends.
 //
+// check verifies a log directory, and raw and manifest make copies of it. config, layout and logdir have its settings, its
+// files and its owner, and disk reads and writes them. inbucket has what differs for a directory in a bucket.
+//
 // Appends never wait for readers. Readers see a batch either completely or not at all.
 //
 // A Store has these locks. A goroutine that holds one of them may only take later ones:

@@ -5,6 +5,7 @@
 //	tree.go     finds names in a state; shards.go loads and caches its shards
 //	follow.go   moves on to newer states
 //	errors.go   tells an expired state from damage
+//	metrics.go  keeps an outage from holding up the metrics
 //
 // These packages are below it:
 //

@@ -1,13 +1,13 @@
 // Package search finds records in all partitions of some topics, and prints them in the order of their timestamps.
 //
-//	search.go   a search, and its rounds if it follows the topics
+//	search.go   a search; round.go reads all partitions up to their ends
 //	stream.go   divides a partition into jobs, which run on all cores ahead of the output
 //	read_ahead.go chooses the sizes of the fetches from a cluster
 //	job.go      decodes, filters and formats one range of offsets; lines.go does that for a batch
 //	merge.go    prints the lines of all streams, the earliest first; queue.go orders them
 //	memory.go   limits the lines that wait for their turn; fetch_limit.go limits the parts that are being read
 //	overflow.go keeps the rest of a batch that finds no memory; spill.go is the file for that
-//	filter.go   selects records; print.go formats them
+//	filter.go   selects records; print.go formats them; output.go writes them
 //	template.go formats them as kcat does; template_parse.go parses such a format
 //	offsets.go  finds where each partition starts and ends; partitions.go selects the partitions
 //	group.go    starts them at the offsets of a consumer group; tracker.go tells package commit what the group has read

@@ -7,6 +7,7 @@
 //	file.go     reads a range of a file
 //	ahead.go    notices sequential readers, and works ahead of them
 //	spill.go    keeps blocks in a file if they leave the memory before they were used up
+//	errors.go   tells what is damaged; outage.go fails at once while the bucket is unavailable
 package blocks
 
 import (

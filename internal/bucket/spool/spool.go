@@ -4,6 +4,7 @@
 // from the bucket. Nothing local outlives the process, so only a commit makes changes durable.
 //
 //	names.go, file.go   the file system; node.go has a file's content
+//	load.go             creates the files of an earlier state
 //	room.go             limits the temporary files, which are batches (batch.go)
 //	upload.go           moves batches into objects (pack.go), at any time
 //	snapshot.go         takes a state; commit.go writes it, and so locks out other writers

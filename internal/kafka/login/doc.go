@@ -5,4 +5,5 @@
 //	config.go      what a file says about the brokers; keys.go warns of the rest
 //	tls*.go        certificates, and the verification of servers; package keystore reads their formats
 //	sasl*.go       the dialects of each mechanism; packages oauth, msk and kerberos get the credentials
+//	registry.go    what a schema registry takes over from that login
 package login

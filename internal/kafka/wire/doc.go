@@ -9,6 +9,7 @@
 //	conn.go      the requests in flight on a connection; frame.go: their bytes
 //	login.go     opening a connection; sasl.go: logging in
 //	quota.go     waiting as long as a broker asks
+//	errors.go    whether a request that has failed was sent
 //
 // franz-go encodes the requests. Its client isn't used: it has fixed connections for each kind of request, of which only one
 // fetches, and it can neither pace logins nor tell a caller that its request waits for a quota.

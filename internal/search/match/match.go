@@ -1,9 +1,15 @@
 // Package match searches bytes for grep's patterns.
 //
-// Package regexp is slow, so a Pattern first looks for literals that every match must contain (finder.go). It runs the
-// expressions only on text that has them, and not at all if they are nothing but literals. It runs them as a DFA (dfa.go),
-// and leaves to package regexp the positions of matches and the texts that need too many states. A long list of plain
-// strings has an automaton of its own (words.go).
+// Package regexp is slow, so a Pattern first looks for literals that every match must contain. It runs the expressions only
+// on text that has them, and not at all if they are nothing but literals. It runs them as a DFA, and leaves to package regexp
+// the positions of matches and the texts that need too many states. A long list of plain strings has an automaton of its own.
+//
+//	expression.go  parses one pattern; binary.go lets it match bytes that aren't UTF-8; fold.go ignores the case
+//	group.go       matches several expressions in one pass; factor.go joins their equal beginnings
+//	required.go    chooses the literals (literal.go) that each match contains, from the facts of analyze.go
+//	finder.go      finds these literals, with the vector instructions of scan_*.go
+//	dfa.go         the DFA, with its states (table.go) and symbols (alphabet.go)
+//	words.go       the automaton for plain strings, which is a trie (trie.go)
 package match
 
 import (

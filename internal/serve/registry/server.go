@@ -10,7 +10,7 @@
 //	request.go      the parts of a request, and errors
 //	schemas.go      /schemas: schemas by ID and GUID
 //	subjects.go     /subjects: their versions
-//	lookup.go       finding the version that has a client's schema
+//	lookup.go       finding the version that has a client's schema; avro.go and json.go compare spellings
 //	settings.go     /config, /mode, /contexts and /associations
 //	writer.go       appending to the topic
 //	candidate.go    checking the schema that a client wants to register

@@ -5,12 +5,12 @@
 //	catalog.go   topics, and which disks have their partitions
 //	own.go       what is different for a store that this process writes to
 //	log.go       the choice of a replica, and lookups in it
-//	fetch.go     whole batches between two offsets
+//	fetch.go     whole batches between two offsets; segment_file.go: the file that they are sent from
 //	verify.go    checking them before they are first sent, and converting old formats
 //	verified.go  the parts of segments whose checksums are known to be right
-//	aborted.go   aborted transactions
+//	aborted.go   aborted transactions; window.go finds them
 //	mirrors.go   topics that a mirror has never had all of
-//	wait.go      waiting for records
+//	wait.go      waiting for records; outage.go: not waiting for a bucket that doesn't answer
 //	commits.go   consumer groups; overlay.go keeps new commits for directories that are only read
 //
 //nolint:revive // package source documents these methods
