@@ -19,7 +19,7 @@ func (r *restore) dryRunSteps() []func(context.Context) error {
 		plan = r.planExisting
 	}
 	return []func(context.Context) error{
-		plan, r.cut, r.measure, r.checkWritable, r.verify, r.previewTorn, r.findAtUntil, r.planSample,
+		plan, r.cut, r.measure, r.checkWritable, r.verify, r.previewTorn, r.findAtUntil, r.checkDiskSchemas,
 		r.previewLogs, r.checkTorn, r.readGroups,
 	}
 }

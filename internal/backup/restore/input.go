@@ -104,8 +104,8 @@ type part struct {
 	selection *logcopy.Selection
 	// seenEpoch is the highest leader epoch that a group has seen.
 	seenEpoch int32
-	// hasUnknownIDs is set if its last records seem to have schema IDs that the target won't know.
-	hasUnknownIDs bool
+	// needsLeftOutSchemas is set if its last records have IDs of restore.leftOutSchemas.
+	needsLeftOutSchemas bool
 }
 
 func (p *part) destination() logcopy.Destination {

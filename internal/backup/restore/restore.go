@@ -41,6 +41,7 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/restore/logcopy"
+	"klogfs/internal/backup/restore/schemas"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source/status"
@@ -158,7 +159,8 @@ type restore struct {
 	readsOthers map[string]bool
 	// schemas is set for a running cluster.
 	schemas *schemaCheck
-	sample  idSample
+	// leftOutSchemas is nil, or has the backup's schemas if log directories don't get them.
+	leftOutSchemas *schemas.Topic
 	// checked is set once the backup was checked. skipped has the paths of the damaged files that it has found.
 	checked bool
 	skipped map[string]bool
@@ -220,12 +222,12 @@ func (r *restore) steps() []func(context.Context) error {
 		return r.dryRunSteps()
 	case r.Existing:
 		return []func(context.Context) error{
-			r.planExisting, r.cut, r.measure, r.prepare, r.verify, r.previewTorn, r.findAtUntil, r.planSample,
+			r.planExisting, r.cut, r.measure, r.prepare, r.verify, r.previewTorn, r.findAtUntil, r.checkDiskSchemas,
 			r.copyLogs, r.checkTorn, r.readGroups, r.finishExisting,
 		}
 	}
 	return []func(context.Context) error{
-		r.planNew, r.cut, r.measure, r.prepare, r.verify, r.previewTorn, r.findAtUntil, r.planSample,
+		r.planNew, r.cut, r.measure, r.prepare, r.verify, r.previewTorn, r.findAtUntil, r.checkDiskSchemas,
 		r.copyLogs, r.checkTorn, r.restoreGroups, r.restoreShares, r.finishNew,
 	}
 }
@@ -315,7 +317,7 @@ func (r *restore) reportLogs(ctx context.Context, write func(context.Context, *p
 	})
 	if err == nil {
 		r.summarize(parts)
-		r.warnOfUnknownIDs()
+		r.warnOfLeftOutSchemas()
 	}
 	return err
 }

@@ -42,8 +42,6 @@ type schemaCheck struct {
 	target *clusterTopic
 	// whole is set for the topics that are restored from their start in spite of --since.
 	whole map[*topic]bool
-	// apicurio is nil, or Apicurio's journal if it is restored, and the cluster has no other records in it.
-	apicurio *topic
 	// isSample is set if not all IDs are needed.
 	isSample bool
 
@@ -60,12 +58,11 @@ func (r *restore) newSchemaCheck(cluster replay.Options, journal *replay.Journal
 
 // prepare reads the schemas of both sides. It must run before the records are selected.
 func (c *schemaCheck) prepare(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{c.readBackup, c.readDestination, c.peekAtJournal} {
+	for _, step := range []func(context.Context) error{c.readBackup, c.readDestination, c.chooseWhole} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	c.chooseWhole()
 	c.readTarget(ctx)
 	c.isSample = !c.needsAllIDs()
 	return ctx.Err()
@@ -104,7 +101,8 @@ func (c *schemaCheck) adapt(p *part, s logcopy.Survey) logcopy.Survey {
 	if c.whole[p.topic] {
 		s.Since = nil
 	}
-	if p.topic == c.source || p.topic.oldName == apicurioJournal {
+	knowsIDs := c.backup.HasSchemas() || c.target.HasSchemas()
+	if !knowsIDs || p.topic == c.source || p.topic.oldName == apicurioJournal {
 		return s
 	}
 	uses := schemas.NewUses(c.backup, c.target.Topic, p.topic.oldName, c.isSample)
@@ -136,7 +134,6 @@ func (c *schemaCheck) compare(ctx context.Context, restored *schemas.Topic) erro
 	for t, uses := range c.uses {
 		comparison.Add(uses, t.name)
 	}
-	c.warnOfApicurio()
 	c.uses = nil
 	comparison.Target = c.target.Topic
 	comparison.TargetErr = c.target.err

@@ -189,16 +189,12 @@ func TestDisksWithoutSchemas(t *testing.T) {
 // TestDisksWithLostSchemas: a new registry would give the IDs of the records to other schemas.
 func TestDisksWithLostSchemas(t *testing.T) {
 	t.Parallel()
-	const lacks = "records of pay seem to have schema IDs, and the backup lacks their schemas"
 	for name, test := range map[string]struct {
 		registered []registration
 		saved      string
 		want       string
 	}{
 		"whole":           {[]registration{payAs1}, `{"version":1,"highestId":1}`, ""},
-		"no topic":        {nil, "", lacks},
-		"empty topic":     {[]registration{}, "", lacks},
-		"other IDs":       {[]registration{payAs2}, "", lacks},
 		"deleted topic":   {nil, `{"version":1,"highestId":1}`, "lost schemas with IDs up to 1,"},
 		"lost end":        {[]registration{payAs1}, `{"version":1,"highestId":2}`, "lost schemas with IDs up to 2,"},
 		"unknown highest": {[]registration{payAs1}, `{`, "can't tell whether the backup has lost schemas"},

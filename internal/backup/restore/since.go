@@ -8,17 +8,29 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup/restore/logcopy"
+	"klogfs/internal/backup/restore/replay"
 )
+
+// apicurioJournal is the topic from which Apicurio Registry rebuilds its schemas at each start.
+const apicurioJournal = "kafkasql-journal"
 
 // chooseWhole exempts the topics of registries from --since, unless the cluster has its own. Schemas are older than the
 // records that use them. A later run takes the extents of the first, so it needs no such decision.
-func (c *schemaCheck) chooseWhole() {
+func (c *schemaCheck) chooseWhole(ctx context.Context) error {
 	if c.source != nil {
 		c.whole[c.source] = !c.destination.HasSchemas()
 	}
-	if c.apicurio != nil {
-		c.whole[c.apicurio] = true
+	t := c.r.byOldName[apicurioJournal]
+	if t == nil {
+		return nil
 	}
+	if c.continues(t) {
+		c.whole[t] = !c.journal.Topics[t.name].Append
+		return nil
+	}
+	found, err := replay.Peek(ctx, c.cluster, c.r.Warn, t.name, nil)
+	c.whole[t] = !found.HasRecords
+	return err
 }
 
 // warnOfSince says where --since doesn't apply, and where it leaves out more than history.

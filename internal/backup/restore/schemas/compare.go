@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -84,7 +85,7 @@ func (c *Comparison) Add(parts []*Uses, name string) {
 		hasNumbers[true] = hasNumbers[true] || u.selected.hasNumbers[keys]
 	}
 	for _, u := range parts {
-		found := u.selected.found()
+		found := slices.Collect(maps.Keys(u.selected.known))
 		for use := range u.selected.doubtful {
 			if !hasNumbers[use.Keys] {
 				found = append(found, use)

@@ -1,7 +1,8 @@
 // Package schemas finds out whether restored records keep their meaning.
 //
-// A record has only the ID of its schema, and each registry assigns its own IDs. Uses finds the IDs in the records of a backup,
-// and Comparison looks them up on both sides. A Topic is the topic of a registry, in the backup or in the cluster.
+// A record has only the ID of its schema, and each registry assigns its own IDs. Uses finds the IDs in the records of a backup
+// (uses.go, candidate.go), and Comparison looks them up on both sides (compare.go). A Topic is the topic of a registry, in the
+// backup or in the cluster.
 package schemas
 
 import (

@@ -1,7 +1,7 @@
 package schemas
 
 import (
-	"slices"
+	"maps"
 
 	"klogfs/batch"
 	"klogfs/internal/backup/restore/logcopy"
@@ -11,13 +11,37 @@ import (
 // A sample has the batches in the first sampleStart bytes. Then their distance grows up to sampleDistance.
 const sampleStart, sampleDistance = 16 << 10, 64 << 20
 
+// The indexes of the two sides of a record.
+const values, keys = 0, 1
+
+var headers = [2]string{values: schema.ValueHeader, keys: schema.KeyHeader}
+
 // Use is an ID in keys, or else in values.
 type Use struct {
 	ID   schema.ID
 	Keys bool
 }
 
-// Uses finds the IDs in the selected records of one partition. It implements logcopy.Observer.
+// tally has the IDs in some records.
+type tally struct {
+	// known has the IDs that a schema confirms, and doubtful those that may also be the start of a number.
+	known, doubtful map[Use]bool
+	// hasNumbers is set for a side if no schema explains some data with the size of a number.
+	hasNumbers [2]bool
+}
+
+func newTally() *tally { return &tally{known: map[Use]bool{}, doubtful: map[Use]bool{}} }
+
+func (t *tally) merge(other *tally) {
+	maps.Copy(t.known, other.known)
+	maps.Copy(t.doubtful, other.doubtful)
+	for side := range t.hasNumbers {
+		t.hasNumbers[side] = t.hasNumbers[side] || other.hasNumbers[side]
+	}
+}
+
+// Uses finds the IDs in the selected records of one partition. Any binary data can begin like an ID, so one counts only if the
+// backup or the target has a schema for it. Uses implements logcopy.Observer.
 type Uses struct {
 	backup, target *Topic
 	topic          string
@@ -88,8 +112,6 @@ func (u *Uses) End(producer int64, selected bool) {
 }
 
 func (u *Uses) addRecord(t *tally, r *batch.Record) {
-	t.records++
-	t.addApicurio(r)
 	hasID := schema.HasID(r)
 	for side, data := range [2][]byte{values: r.Value, keys: r.Key} {
 		isExplained := hasID && u.addSide(t, side, r, data)
@@ -108,15 +130,13 @@ func (u *Uses) addSide(t *tally, side int, r *batch.Record, data []byte) bool {
 	}
 	use := Use{ID: wire.Parse(), Keys: side == keys}
 	found := u.judge(t, use, data, &p)
-	switch {
-	case found == certain:
+	switch found {
+	case certain:
 		t.known[use] = true
 		u.last[side] = use.ID
-	case found == doubtful:
+	case doubtful:
 		t.doubtful[use] = true
-	case u.backup.ids[use.ID] != nil: // the data didn't have that meaning
-	case p.Header != nil || !isOtherData(use, data, r.Timestamp):
-		t.unknown[side].add(use, p.Header != nil)
+	case none:
 	}
 	return found != none
 }
@@ -132,7 +152,5 @@ func (u *Uses) judge(t *tally, use Use, data []byte, p *schema.Payload) evidence
 	return c.judge(data, p)
 }
 
-// HasUnknownIDs reports whether an ID was found for which the backup has no schema.
-func (u *Uses) HasUnknownIDs() bool {
-	return slices.ContainsFunc(u.selected.found(), func(use Use) bool { return u.backup.ids[use.ID] == nil })
-}
+// HasIDs reports whether an ID was found that isn't doubtful.
+func (u *Uses) HasIDs() bool { return len(u.selected.known) > 0 }
