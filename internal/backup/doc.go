@@ -6,6 +6,7 @@
 //   - Contents has its topics and their settings (contents.go, topics.go).
 //   - InUse tells whether a process writes to it (use.go), and AwaitMirror waits for that process (wait.go).
 //   - Some of its records may lie in directories that a mirror has set aside (set_aside.go).
+//   - KeptSince tells whether a cluster has deleted records early (early.go).
 //
 // Below this package, mirror writes a backup, verdict judges one, and restore turns one into a cluster again. Package aside has
 // the format of the directories, and source/status that of a mirror's status.

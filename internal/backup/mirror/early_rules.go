@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )
 
-// A leader doesn't say why its log start offset has risen. A deletion is early if one of the retentions that the topic had
-// in the last 7 days explains it neither by the age of the records nor by the size of what is left.
+// This file applies backup.KeptSince to a replica, for each retention that the topic had in the last 7 days.
 
 // withLongestRetention returns the settings for records that were deleted early. If retention.ms was shortened, they have the
 // former one, or a restore would bring the mistake back, too. The first of the retentions is the present one.
@@ -39,15 +39,24 @@ func (r *replica) deletedEarly(leaderStart int64, retentions []layout.Retention)
 	if err != nil || to <= r.log.LogStartOffset() {
 		return early, err
 	}
-	for _, retention := range retentions {
-		explained, known, err := r.isExplainedBySize(to, leaderStart, retention.Bytes)
-		if err != nil || !known {
+	var left int64
+	isFinal := true
+	if slices.ContainsFunc(retentions, func(r layout.Retention) bool { return r.Bytes >= 0 }) {
+		left, isFinal, err = r.bytesLeft(to, leaderStart)
+		if err != nil {
 			return layout.OffsetRange{}, err
 		}
-		if explained {
+	}
+	now := time.Now()
+	for _, retention := range retentions {
+		since := backup.KeptSince(retention, left, now)
+		if since == backup.NoneKept {
 			continue
 		}
-		from, err := firstYoung(r.log, to, retention.Ms)
+		if retention.Bytes >= 0 && !isFinal {
+			return layout.OffsetRange{}, nil
+		}
+		from, err := firstYoung(r.log, to, since)
 		if err != nil {
 			return early, err
 		}
@@ -56,26 +65,22 @@ func (r *replica) deletedEarly(leaderStart int64, retentions []layout.Retention)
 	return early, nil
 }
 
-// isExplainedBySize reports whether retention.bytes can have deleted the records below an offset. A leader deletes a segment
-// only if at least that many bytes are left. known is false if the mirror is about to copy more of what is left.
-func (r *replica) isExplainedBySize(to, leaderStart, limit int64) (explained, known bool, _ error) {
-	if limit < 0 {
-		return false, true, nil
-	}
-	// The leader also counts the records above the high watermark.
-	enough := float64(limit) * 0.95
+// bytesLeft estimates the size of the leader's log from an offset on. If the mirror is about to copy more of that log, isFinal
+// is false, and only the copied bytes count.
+func (r *replica) bytesLeft(to, leaderStart int64) (bytes int64, isFinal bool, _ error) {
 	copied, err := bytesFrom(r.log, to)
-	if err != nil || float64(copied) >= enough {
-		return true, true, err
+	if err != nil {
+		return 0, false, err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	lag := max(r.end(), r.leaderEnd.latest) - max(r.log.EndOffset(), leaderStart)
 	if lag > 0 && !r.caughtUp && r.problem() == nil && leaderStart <= r.log.EndOffset() {
-		return false, false, nil
+		return copied, false, nil
 	}
 	const margin = 2 // newer records may be larger
-	return float64(copied)+margin*float64(max(lag, 0))*max(r.bytesPerOffset(), averageSize(r.log)) >= enough, true, nil
+	uncopied := margin * float64(max(lag, 0)) * max(r.bytesPerOffset(), averageSize(r.log))
+	return copied + int64(min(uncopied, 1<<62)), true, nil
 }
 
 // averageSize returns the bytes of a log for each offset.
@@ -115,16 +120,14 @@ func positionOf(s *segment.Segment, offset int64) (int64, error) {
 	return pos, w.IOErr
 }
 
-// firstYoung returns the offset of the first record below to that a retention.ms would have kept, or else to. A leader deletes
-// a segment only if all of its timestamps are too old, so their order doesn't matter.
-func firstYoung(log *partition.Log, to, retentionMs int64) (int64, error) {
+// firstYoung returns the offset of the first record below to that a result of backup.KeptSince keeps, or else to. A leader
+// deletes a segment only if all of its timestamps are too old, so their order doesn't matter.
+func firstYoung(log *partition.Log, to, since int64) (int64, error) {
 	from := log.LogStartOffset()
-	now := time.Now().UnixMilli()
-	if retentionMs < 0 || retentionMs >= now {
+	if since == backup.AllKept {
 		return aside.FirstRecord(log, from, to)
 	}
-	skew := min(clockSkew.Milliseconds(), retentionMs/10)
-	switch first, err := log.OffsetForTime(now - retentionMs + skew); {
+	switch first, err := log.OffsetForTime(since); {
 	case err == nil:
 		from = min(first.Offset, to)
 	case errors.Is(err, layout.ErrNoRecord):
@@ -132,8 +135,9 @@ func firstYoung(log *partition.Log, to, retentionMs int64) (int64, error) {
 	case !batch.IsCorruption(err): // damage may hide young records, so then all count
 		return 0, err
 	}
-	// The copy of a segment is newer than the leader's by an unknown time.
-	from, err := firstWithoutTimestamps(log, from, now-retentionMs/2)
+	// The copy of a segment is newer than the leader's by an unknown time, so half of the retention counts.
+	halfway := (since + time.Now().UnixMilli()) / 2
+	from, err := firstWithoutTimestamps(log, from, halfway)
 	if err != nil {
 		return 0, err
 	}

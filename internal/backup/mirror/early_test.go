@@ -170,7 +170,7 @@ func TestEarlyWithoutTimestamps(t *testing.T) {
 	for age, want := range map[time.Duration]int64{0: 0, 8 * day: 1} {
 		written := time.Now().Add(-age)
 		w.must(os.Chtimes(logs[0].Segments()[0].Path(layout.SuffixLog), written, written))
-		if got, err := firstYoung(logs[0], 1, (7 * day).Milliseconds()); got != want || err != nil {
+		if got, err := firstYoung(logs[0], 1, time.Now().Add(-7*day).UnixMilli()); got != want || err != nil {
 			t.Errorf("after %v, the first young offset is %d, want %d: %v", age, got, want, err)
 		}
 	}

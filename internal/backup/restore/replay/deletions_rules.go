@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
 
-// No cluster says why its log start offset has risen. As for a mirror, a deletion is early if one of the topic's retentions of
-// the last 7 days would still keep a deleted record. The backup no longer has these records, so the target tells their age.
+// This file applies backup.KeptSince to the topic's retentions of the last 7 days. The backup no longer has the deleted records,
+// so the target tells their age.
 // A retention that has come since the last round may have come after the deletion, so it only raises a doubt.
 
 const week = 7 * 24 * time.Hour
@@ -77,13 +78,10 @@ func (t *topic) beginDeletions() {
 	}
 }
 
-// The results of keptSince if all records are kept, and if none is.
-const allKept, noneKept = -1, math.MaxInt64
-
 // keptSince returns the timestamp from which on one of some retentions keeps the records that are followed by some bytes.
 // assumed has the values for unknown limits.
 func keptSince(retentions []layout.Retention, assumed layout.Retention, bytes int64, now time.Time) int64 {
-	since := int64(noneKept)
+	since := int64(backup.NoneKept)
 	for _, r := range retentions {
 		if r.Ms == unknownLimit {
 			r.Ms = assumed.Ms
@@ -91,14 +89,7 @@ func keptSince(retentions []layout.Retention, assumed layout.Retention, bytes in
 		if r.Bytes == unknownLimit {
 			r.Bytes = assumed.Bytes
 		}
-		switch {
-		case r.Bytes >= 0 && float64(bytes) >= 0.95*float64(r.Bytes): // a leader also counts what is above the high watermark
-		case r.Ms < 0 || r.Ms >= now.UnixMilli():
-			return allKept
-		default:
-			skew := min(time.Minute.Milliseconds(), r.Ms/10)
-			since = min(since, now.UnixMilli()-r.Ms+skew)
-		}
+		since = min(since, backup.KeptSince(r, bytes, now))
 	}
 	return since
 }
@@ -116,8 +107,8 @@ func (p *partition) perhapsKeptSince(now time.Time) int64 {
 	known := p.history().Deletion
 	all := append(slices.Concat(t.OldRetentions, known.Former), t.retentionIn(t.source.Config))
 	since := keptSince(all, mostRetention, known.Bytes, now)
-	if t.Undated && since != noneKept {
-		return allKept
+	if t.Undated && since != backup.NoneKept {
+		return backup.AllKept
 	}
 	return since
 }
@@ -132,8 +123,8 @@ func (r *replay) findYoung(
 	asked := map[int64][]*partition{}
 	for p, offsets := range ranges {
 		switch since := timestampOf(p, now); {
-		case offsets.From >= offsets.To, since == noneKept:
-		case since == allKept:
+		case offsets.From >= offsets.To, since == backup.NoneKept:
+		case since == backup.AllKept:
 			young[p] = true
 		default:
 			asked[since] = append(asked[since], p)
