@@ -28,18 +28,9 @@ type OriginFinder interface {
 type Log struct {
 	// History is comparable. It changes if the log is truncated, or deleted and created again.
 	History any
-	// End is the end of what can be read. Err is the reason if there may be records after it that can't.
-	End int64
+	// Err is the reason if there may be further records that can't be read.
 	Err error
-	// Read returns about size bytes of the records from an offset on.
-	Read func(ctx context.Context, from int64, size int) (LogPart, error)
-}
-
-// A LogPart is a piece of a Log.
-type LogPart struct {
-	// Next is the offset at which the next part begins. If it isn't above the offset that was asked for, the log ends there.
-	Next     int64
-	LogStart int64
-	// Batches yields an error for each batch that it can't decode, and the loop can continue.
-	Batches func(*batch.Decoding) iter.Seq2[*batch.Records, error]
+	// Records yields the records from the offset next on, and moves next past them when the loop ends. It yields an error for each
+	// batch that it can't decode, and the loop can continue.
+	Records func(ctx context.Context, d *batch.Decoding, next *int64) iter.Seq2[*batch.Record, error]
 }

@@ -2,10 +2,11 @@ package source
 
 import (
 	"context"
+	"iter"
 
+	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/logstore/partition"
-	"klogfs/logstore/view"
 )
 
 // Schemas returns what a registry needs to find the schemas in a source.
@@ -34,12 +35,13 @@ func schemaLog(s State) schema.Log {
 		log        Reader
 		truncation *partition.Truncation
 	}
-	read := func(ctx context.Context, from int64, size int) (schema.LogPart, error) {
-		only := view.Everything()
-		only.From = from
-		only.To = s.End
-		part, err := s.Read(ctx, only, size)
-		return schema.LogPart{Next: part.Next, LogStart: part.LogStart, Batches: part.Batches}, err
+	partSize := func(*Scan) (int, error) { return 1 << 20, nil }
+	records := func(ctx context.Context, d *batch.Decoding, next *int64) iter.Seq2[*batch.Record, error] {
+		return func(yield func(*batch.Record, error) bool) {
+			scan := Scan{Log: s.Reader, From: *next, To: s.End, PartSize: partSize}
+			scan.Records(ctx, d)(yield)
+			*next = scan.From
+		}
 	}
-	return schema.Log{History: history{s.Reader, s.Truncation}, End: s.End, Err: s.Err, Read: read}
+	return schema.Log{History: history{s.Reader, s.Truncation}, Err: s.Err, Records: records}
 }

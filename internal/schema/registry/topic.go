@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,7 +133,7 @@ func (t *topic) read(ctx context.Context) (partitions int, _ error) {
 	defer d.Release()
 	d.Decoder.Overdraws = true // readers keep their decoded batches while they wait
 	for i, log := range logs {
-		if err := t.skipDamage(cmp.Or(t.readLog(ctx, d, log, &t.positions[i]), log.Err)); err != nil {
+		if err := t.readLog(ctx, d, log, &t.positions[i]); err != nil {
 			return 0, err
 		}
 	}
@@ -142,36 +141,21 @@ func (t *topic) read(ctx context.Context) (partitions int, _ error) {
 }
 
 func (t *topic) readLog(ctx context.Context, d *batch.Decoding, log schema.Log, at *position) error {
-	const partSize = 1 << 20
-	for at.next < log.End {
-		part, err := log.Read(ctx, at.next, partSize)
-		if err != nil || part.Next <= at.next {
+	for r, err := range log.Records(ctx, d, &at.next) {
+		if err == nil {
+			t.add(r)
+		}
+		if err := t.skipDamage(err); err != nil {
 			return err
 		}
-		at.next = max(at.next, part.LogStart)
-		for recs, err := range part.Batches(d) {
-			if err == nil {
-				err = t.add(recs, at, log.End)
-			}
-			if err := t.skipDamage(err); err != nil {
-				return err
-			}
-		}
-		at.next = max(at.next, min(part.Next, log.End))
 	}
-	return nil
+	return t.skipDamage(log.Err)
 }
 
-// add adds the records of a batch from a position up to an offset.
-func (t *topic) add(recs *batch.Records, at *position, end int64) error {
-	var r batch.Record
-	for more := recs.Find(at.next, &r); more && r.Offset < end; more = recs.Next(&r) {
-		at.next = r.Offset + 1
-		if err := t.catalog.Add(r.Key, r.Value); err != nil {
-			t.noteDamage(fmt.Errorf("offset %d: %w", r.Offset, err))
-		}
+func (t *topic) add(r *batch.Record) {
+	if err := t.catalog.Add(r.Key, r.Value); err != nil {
+		t.noteDamage(fmt.Errorf("offset %d: %w", r.Offset, err))
 	}
-	return recs.Err()
 }
 
 // skipDamage returns an error, unless it is about damaged records.

@@ -70,33 +70,24 @@ func Narrow(ctx context.Context, log source.State, only view.Selection, grace ti
 
 // scan returns the first record from an offset on whose timestamp matches, or else the end of the log.
 func scan(ctx context.Context, log source.State, from int64, matches func(timestamp int64) bool) (Point, error) {
-	const partSize = 4 << 20
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
-	for size := source.OneBatch; from < log.End; size = partSize {
-		only := view.From(from)
-		only.To = log.End
-		part, err := log.Read(ctx, only, size)
+	s := source.Scan{Log: log.Reader, From: from, To: log.End, PartSize: partSize}
+	for r, err := range s.Records(ctx, d) {
 		if err != nil {
 			return Point{}, err
 		}
-		for records, err := range part.Batches(d) {
-			if err != nil {
-				return Point{}, err
-			}
-			for r := new(batch.Record); records.Next(r); {
-				if r.Offset >= from && r.Offset < log.End && matches(r.Timestamp) {
-					return Point{Offset: r.Offset, IsUndated: r.Timestamp == noTimestamp}, nil
-				}
-			}
-			if err := records.Err(); err != nil {
-				return Point{}, err
-			}
+		if matches(r.Timestamp) {
+			return Point{Offset: r.Offset, IsUndated: r.Timestamp == noTimestamp}, nil
 		}
-		if part.Next <= from {
-			return Point{Offset: from}, nil
-		}
-		from = part.Next
 	}
-	return Point{Offset: log.End}, nil
+	return Point{Offset: min(s.From, log.End)}, nil
+}
+
+// partSize begins with one batch, which often has the record.
+func partSize(s *source.Scan) (int, error) {
+	if s.Reads == 0 {
+		return source.OneBatch, nil
+	}
+	return 4 << 20, nil
 }

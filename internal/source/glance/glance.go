@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
-	"klogfs/logstore/view"
 )
 
 // A search gives up after mostReads reads, or mostBytes bytes. Only markers and aborted records make it read on.
@@ -75,16 +75,16 @@ func Last(ctx context.Context, log source.State) (timestamp int64, _ error) {
 }
 
 type search struct {
-	log          source.State
-	start        int64
-	reads, bytes int64
+	source.Scan
+	name  naming.TopicPartition
+	start int64
 
 	isFound           bool
 	offset, timestamp int64
 }
 
 func begin(ctx context.Context, log source.State) (s *search, err error) {
-	s = &search{log: log}
+	s = &search{Scan: source.Scan{Log: log.Reader, PartSize: partSize}, name: log.TopicPartition}
 	if log.Err != nil {
 		return s, log.Err
 	}
@@ -94,58 +94,42 @@ func begin(ctx context.Context, log source.State) (s *search, err error) {
 
 func (s *search) result(err error) (timestamp int64, _ error) {
 	switch {
+	case errors.Is(err, errTooFar):
+		return 0, fmt.Errorf("%s: %w", s.name, err)
 	case err != nil && !errors.Is(err, partition.ErrEndFell):
 		return 0, err
 	case !s.isFound:
 		return 0, layout.ErrNoRecord
 	case s.timestamp < 0:
-		return 0, fmt.Errorf("%s: the record at offset %d has no timestamp", s.log.TopicPartition, s.offset)
+		return 0, fmt.Errorf("%s: the record at offset %d has no timestamp", s.name, s.offset)
 	}
 	return s.timestamp, nil
 }
 
 var errTooFar = errors.New("too many markers or aborted records come before the next record")
 
-// scan notes the first record between two offsets, or else the last one.
-func (s *search) scan(ctx context.Context, from, to int64, wantsFirst bool) error {
-	only := view.Everything()
-	only.From, only.To = from, to
-	for only.From < to && (!wantsFirst || !s.isFound) {
-		if s.reads == mostReads || s.bytes > mostBytes {
-			return fmt.Errorf("%s: %w", s.log.TopicPartition, errTooFar)
-		}
-		part, err := s.log.Read(ctx, only, source.OneBatch)
-		if err != nil || part.Next <= only.From {
-			return err
-		}
-		if err := s.scanPart(ctx, part, only, wantsFirst); err != nil {
-			return err
-		}
-		s.reads++
-		s.bytes += part.Bytes
-		only.From = part.Next
+func partSize(s *source.Scan) (int, error) {
+	if s.Reads == mostReads || s.Bytes > mostBytes {
+		return 0, errTooFar
 	}
-	return nil
+	return source.OneBatch, nil
 }
 
-func (s *search) scanPart(ctx context.Context, part source.Part, only view.Selection, wantsFirst bool) error {
+// scan notes the first record between two offsets, or else the last one.
+func (s *search) scan(ctx context.Context, from, to int64, wantsFirst bool) error {
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
-	for records, err := range part.Batches(d) {
+	s.From = from
+	s.To = to
+	for r, err := range s.Records(ctx, d) {
 		if err != nil {
 			return err
 		}
-		var r batch.Record
-		for more := records.Find(only.From, &r); more && r.Offset < only.To; more = records.Next(&r) {
-			s.isFound = true
-			s.offset = r.Offset
-			s.timestamp = r.Timestamp
-			if wantsFirst {
-				return nil
-			}
-		}
-		if err := records.Err(); err != nil {
-			return err
+		s.isFound = true
+		s.offset = r.Offset
+		s.timestamp = r.Timestamp
+		if wantsFirst {
+			break
 		}
 	}
 	return nil

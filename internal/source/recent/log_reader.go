@@ -11,7 +11,6 @@ import (
 	"klogfs/internal/schema/serde"
 	"klogfs/internal/source"
 	"klogfs/logstore/partition"
-	"klogfs/logstore/view"
 )
 
 // These limit what one step reads of a partition, and what it keeps.
@@ -71,29 +70,30 @@ func (r *logReader) read(ctx context.Context, from, to int64, kept *picked) (isW
 	defer d.Release()
 	kept.partition = int(r.log.Partition)
 	defer r.keep(kept)
-	only := view.Everything()
-	only.From = from
-	only.To = to
-	for size := int64(0); only.From < only.To && size < mostBytes; {
-		part, err := r.log.Read(ctx, only, int(max(size, partBytes)))
-		if err != nil || part.Next <= only.From {
-			return err == nil, err
+	s := source.Scan{Log: r.log.Reader, From: from, To: to, PartSize: partSize}
+	for record, err := range s.Records(ctx, d) {
+		if errors.Is(err, partition.ErrEndFell) || errors.Is(err, errTooLarge) {
+			return false, nil
 		}
-		for records, err := range part.Batches(d) {
-			if errors.Is(err, partition.ErrEndFell) {
-				return false, nil
-			}
-			if err == nil {
-				err = kept.add(records, only)
-			}
-			if err != nil || kept.isComplete() {
-				return false, err
-			}
+		if err != nil {
+			return false, err
 		}
-		only.From = part.Next
-		size += part.Bytes
+		kept.add(record)
+		if kept.isComplete() {
+			return false, nil
+		}
 	}
-	return only.From >= only.To, nil
+	return true, nil
+}
+
+var errTooLarge = errors.New("the records are too large")
+
+// partSize doubles what a step has read, up to mostBytes.
+func partSize(s *source.Scan) (int, error) {
+	if s.Bytes >= mostBytes {
+		return 0, errTooLarge
+	}
+	return int(max(s.Bytes, partBytes)), nil
 }
 
 func (r *logReader) keep(t *picked) {
@@ -126,28 +126,24 @@ func (t *picked) isComplete() bool {
 	return t.keepsFirst && (len(t.records) == firstOffsets || t.seen == mostSeen)
 }
 
-func (t *picked) add(records *batch.Records, only view.Selection) error {
-	var r batch.Record
-	for more := records.Find(only.From, &r); more && r.Offset < only.To && !t.isComplete(); more = records.Next(&r) {
-		t.seen++
-		if !t.keepsAll && (r.Key == nil || r.Value == nil || t.has(r.Key)) {
-			continue
-		}
-		var id schema.ID
-		if wire := schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)); wire != nil {
-			id = wire.Parse()
-		}
-		t.records = append(t.records, Record{
-			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasKeyHeader: hasKeyHeader(&r),
-			ValueID: id, MayHaveValueID: mayHaveValueID(&r), IsBinary: isBinary(r.Value), IsLikeGlue: serde.IsLikeGlue(r.Value),
-		})
-		t.keyBytes += len(r.Key)
-		for len(t.records) > firstOffsets || t.keyBytes > mostKeyBytes && len(t.records) > 1 {
-			t.keyBytes -= len(t.records[0].Key)
-			t.records = slices.Delete(t.records, 0, 1)
-		}
+func (t *picked) add(r *batch.Record) {
+	t.seen++
+	if !t.keepsAll && (r.Key == nil || r.Value == nil || t.has(r.Key)) {
+		return
 	}
-	return records.Err()
+	var id schema.ID
+	if wire := schema.Split(r, r.Value, schema.ValueHeader, new(schema.Payload)); wire != nil {
+		id = wire.Parse()
+	}
+	t.records = append(t.records, Record{
+		Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasKeyHeader: hasKeyHeader(r),
+		ValueID: id, MayHaveValueID: mayHaveValueID(r), IsBinary: isBinary(r.Value), IsLikeGlue: serde.IsLikeGlue(r.Value),
+	})
+	t.keyBytes += len(r.Key)
+	for len(t.records) > firstOffsets || t.keyBytes > mostKeyBytes && len(t.records) > 1 {
+		t.keyBytes -= len(t.records[0].Key)
+		t.records = slices.Delete(t.records, 0, 1)
+	}
 }
 
 func hasKeyHeader(r *batch.Record) bool {
