@@ -25,8 +25,8 @@ type builder struct {
 	// fatal is a limit that was exceeded. It ends all trials, so that it can't decide between branches.
 	fatal error
 
-	dialect dialect
-	clues   clues
+	avroJSON bool
+	clues    clues
 
 	scratch []byte
 	checker schema.Writer
@@ -36,11 +36,13 @@ type builder struct {
 // release returns b to the pool, unless it has grown large.
 func (b *builder) release() {
 	const large = 1 << 20
-	if cap(b.scratch)+cap(b.checker.B) > large || cap(b.members)+cap(b.variant.Branches)+len(b.choices) > large/256 {
+	if cap(b.scratch)+cap(b.checker.B) > large || cap(b.members)+cap(b.variant.Branches)+cap(b.clues.binaries)+len(b.choices) > large/256 {
 		return
 	}
 	clear(b.choices)
-	*b = builder{members: b.members, choices: b.choices, scratch: b.scratch, checker: b.checker, variant: b.variant}
+	clear(b.clues.binaries)
+	empty := clues{binaries: b.clues.binaries[:0]}
+	*b = builder{members: b.members, choices: b.choices, clues: empty, scratch: b.scratch, checker: b.checker, variant: b.variant}
 	builders.Put(b)
 }
 

@@ -14,24 +14,17 @@ import (
 
 // appendBytes appends a value of the type bytes or fixed, without a length.
 func (b *builder) appendBytes(dst []byte, n *node, v *value.Value) ([]byte, error) {
-	if v.Kind != value.String { // a number or {"base64":…} has only one meaning
-		b.noteOwnBytes()
-		return appendOwnBytes(dst, n, v)
+	isString := v.Kind == value.String // a number or {"base64":…} has only one meaning
+	if isString && b.avroJSON {
+		return appendCharacters(dst, n, v)
 	}
-	if b.dialect == ownDialect {
-		b.noteText(n, v)
-		return appendOwnBytes(dst, n, v)
+	out, err := appendOwnBytes(dst, n, v)
+	if err != nil {
+		return out, b.clues.advise(place{n, v}, err)
 	}
-	out, err := appendCharacters(dst, n, v)
-	if b.dialect == onlyAvro {
-		return out, err
+	if b.trials == 0 && (!isString || len(v.Text) > 0) {
+		b.clues.binaries = append(b.clues.binaries, place{n, v})
 	}
-	// As characters, the 12 bytes of a duration such as "P1Y2M3DT4H5S" would be millions of years.
-	if err != nil || n.logical.form == formDuration && isOwnBytes(n, v) {
-		b.noteOwnBytes()
-		return appendOwnBytes(dst, n, v)
-	}
-	b.noteText(n, v)
 	return out, nil
 }
 

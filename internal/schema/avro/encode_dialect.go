@@ -3,126 +3,101 @@ package avro
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/schema/value"
 )
 
 // There are two dialects of JSON. klogfs writes bytes in base64, and decimals as digits. Avro's own JSON has a character for
-// each byte of both, so "12" is the decimal 12 in one, and 0x3132 in the other. Avro's JSON tags each union that isn't null,
-// and klogfs prints no tags. So a value without tags is in klogfs's dialect, unless the user says otherwise.
-
-type dialect uint8
-
-const (
-	// ownDialect is what the decoder prints.
-	ownDialect dialect = iota
-	// maybeAvro takes a string as Avro's JSON wherever it can.
-	maybeAvro
-	// onlyAvro is Avro's JSON, by the user's choice.
-	onlyAvro
-)
+// each byte of both, so "12" is the decimal 12 in one, and 0x3132 in the other. A value is in klogfs's dialect, unless the user
+// says otherwise. This file refuses one that looks like Avro's JSON: that tags each union that isn't null, and klogfs prints no tags.
 
 const sayAvroJSON = `use klogfs produce --format decoded --avro-json, or "encoding":"avro-json" in decoded.valueSchema of write.jsonl`
 
 // clues are what a value shows of its dialect. Trials add none.
 type clues struct {
+	// binaries has the values of the types bytes and fixed, except empty strings.
+	binaries      []place
 	tag, bytesTag bool
 	// These are for a union with one branch besides null, which klogfs finds without a tag.
 	needlessTag, needlessBytesTag bool
-	// notAvro is set by anything that Avro's JSON can't have, and ownBytes if that stands for bytes or a decimal.
-	notAvro, ownBytes bool
-	// text is a string for bytes that isn't empty, or nil.
-	text *value.Value
-	// These are for decimals such as "09", which people rarely write, and "12.50", which bytes rarely spell.
-	leadingZero, point bool
-	// notOwn is set by a string that is neither base64 nor like a number.
-	notOwn bool
+	// notAvro is set by anything else that Avro's JSON can't have.
+	notAvro bool
 }
 
-// addRoot appends a whole value in the dialect that it has.
-func (e *encoder) addRoot(b *builder, v *value.Value, avroJSON bool) error {
-	if avroJSON {
-		return b.addAs(onlyAvro, e.root, v)
+// noteNotAvro notes that the value isn't Avro's JSON, if a condition holds.
+func (b *builder) noteNotAvro(condition bool) {
+	if condition && b.trials == 0 {
+		b.clues.notAvro = true
 	}
-	ownErr := b.addAs(ownDialect, e.root, v)
-	if b.fatal != nil || !e.hasBytes || ownErr == nil && !b.clues.raiseDoubt() {
-		return ownErr
+}
+
+// noteReading notes how a value of a union is written.
+func (b *builder) noteReading(n *node, v *value.Value, r reading) {
+	if !r.tagged || b.trials > 0 {
+		b.noteNotAvro(v.Kind != value.Null)
+		return
 	}
-	own := bytes.Clone(b.out[b.start:])
-	avroErr := b.addAs(maybeAvro, e.root, v)
 	c := &b.clues
-	switch {
-	case avroErr != nil && ownErr != nil && c.needlessTag && !c.notAvro:
-		return avroErr
-	case avroErr != nil || c.text == nil || ownErr == nil && (!c.raiseDoubt() || bytes.Equal(own, b.out[b.start:])):
-		b.out = append(b.out[:b.start], own...)
-		return ownErr
-	case c.proveAvro() && !e.hasBareBytes:
+	c.tag = true
+	b.noteNotAvro(string(v.Children[0].Name) != n.names[r.branch]) // Avro's tags have the namespace
+	hasBytes := n.children[r.branch].hasBytes()
+	c.bytesTag = c.bytesTag || hasBytes
+	if !n.isTagged() {
+		c.needlessTag = true
+		c.needlessBytesTag = c.needlessBytesTag || hasBytes
+	}
+}
+
+// check returns an error if a value that is valid in klogfs's dialect may be meant in the other one.
+func (c *clues) check(root *value.Value) error {
+	if len(c.binaries) == 0 || c.notAvro && !c.needlessBytesTag { // that tag remains if the user edits other fields of Avro's JSON
 		return nil
 	}
-	return c.refusal(v, ownErr)
-}
-
-// addAs begins the payload again.
-func (b *builder) addAs(d dialect, root *node, v *value.Value) (err error) {
-	b.out = b.out[:b.start]
-	b.dialect = d
-	b.clues = clues{}
-	b.steps = 0
-	clear(b.choices)
-	if !root.isRaw {
-		return b.add(root, v)
+	zero := slices.IndexFunc(c.binaries, place.hasLeadingZero)
+	if zero >= 0 && c.needlessBytesTag {
+		return twoMeanings(root, c.binaries[zero].v)
 	}
-	b.out, err = b.appendBytes(b.out, root, v) // see rawDecoder
-	return err
-}
-
-// raiseDoubt reports whether a value that is valid in klogfs's dialect may be meant in the other one.
-func (c *clues) raiseDoubt() bool {
-	if c.text == nil || !c.mayBeAvro() {
-		return false
+	hasAvroTag := c.needlessTag || c.bytesTag || c.tag && !slices.ContainsFunc(c.binaries, place.hasPoint)
+	if zero < 0 && !hasAvroTag || slices.ContainsFunc(c.binaries, place.isOnlyOwn) {
+		return nil
 	}
-	return c.needlessTag || c.bytesTag || c.leadingZero || c.tag && !c.point
+	return twoMeanings(root, c.binaries[max(zero, 0)].v)
 }
 
-// mayBeAvro also allows for Avro's JSON in which other fields were edited.
-func (c *clues) mayBeAvro() bool {
-	return !c.notAvro || c.needlessBytesTag && (!c.ownBytes || c.leadingZero)
+func twoMeanings(root, text *value.Value) error {
+	err := fmt.Errorf(`%s has two meanings, because Avro's own JSON has a character for each byte; for that JSON, %s; `+
+		`otherwise write decimals without quotes, and bytes as {"base64":"…"}`, text, sayAvroJSON)
+	return value.InPart(root, text, err)
 }
 
-// proveAvro reports whether a value can only be meant as Avro's JSON.
-func (c *clues) proveAvro() bool {
-	return c.tag && !c.notAvro && !c.point && (c.notOwn || c.leadingZero)
-}
-
-// refusal returns the error for a value that Avro's JSON can have. ownErr is nil if klogfs's dialect can have it too.
-func (c *clues) refusal(root *value.Value, ownErr error) error {
-	switch {
-	case c.proveAvro():
-		return fmt.Errorf("this is Avro's own JSON, which can't be recognized in each value of this schema; %s", sayAvroJSON)
-	case ownErr == nil:
-		err := fmt.Errorf(`%s has two meanings, because Avro's own JSON has a character for each byte; for that JSON, %s; `+
-			`otherwise write decimals without quotes, and bytes as {"base64":"…"}`, c.text, sayAvroJSON)
-		return value.InPart(root, c.text, err)
-	case !c.mayBeAvro(), c.point:
-		return ownErr
+// advise completes the error for bytes that klogfs's dialect can't have.
+func (c *clues) advise(p place, err error) error {
+	if p.isOnlyOwn() || p.hasPoint() && !c.tag {
+		return err
 	}
-	return fmt.Errorf("%w; if this is Avro's own JSON, with a character for each byte, %s", ownErr, sayAvroJSON)
+	return fmt.Errorf("%w; if this is Avro's own JSON, with a character for each byte, %s", err, sayAvroJSON)
 }
 
-// hasBareBytes reports whether a type has bytes outside of all unions. Then one line of Avro's JSON may prove its dialect, and
-// the next one have no tag, and be misread. So none is taken unless the user names the dialect.
-func hasBareBytes(n *node, seen map[*node]bool) bool {
-	if seen[n] || n.kind == kindUnion {
-		return false
+// isOnlyOwn reports whether Avro's JSON can't have these bytes. As characters, a duration such as "P1Y2M3DT4H5S" would be
+// millions of years.
+func (p place) isOnlyOwn() bool {
+	if p.v.Kind != value.String || p.n.logical.form == formDuration && durationPattern().Match(p.v.Text) {
+		return true
 	}
-	seen[n] = true
-	for _, child := range n.children {
-		if hasBareBytes(child, seen) {
-			return true
-		}
-	}
-	return n.hasBytes()
+	_, err := appendCharacters(nil, p.n, p.v)
+	return err != nil
 }
 
-func (n *node) hasBytes() bool { return n.kind == kindBytes || n.kind == kindFixed }
+// hasLeadingZero is for decimals such as "09", which people rarely write.
+func (p place) hasLeadingZero() bool {
+	text := p.v.Text
+	return p.n.isDecimal() && len(text) > 1 && text[0] == '0' && len(bytes.Trim(text, "0123456789")) == 0
+}
+
+// hasPoint is for decimals such as "12.50", which bytes rarely spell.
+func (p place) hasPoint() bool { return p.n.isDecimal() && pointPattern().Match(p.v.Text) }
+
+// pointPattern matches a number with a point or a comma, and with at least two digits.
+var pointPattern = lazy.Regexp(`^[-+]?(?:\d+[.,]\d+|\d{2,}[.,]|[.,]\d{2,})(?:[eE][-+]?\d+)?$`)

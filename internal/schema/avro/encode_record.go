@@ -57,7 +57,7 @@ func (b *builder) addFields(n *node, v *value.Value, first int) error {
 
 // addVariableScale appends a number as Debezium's record for decimals.
 func (b *builder) addVariableScale(v *value.Value) (err error) {
-	b.noteOwnBytes()
+	b.noteNotAvro(true)
 	var scale int
 	b.scratch, scale, err = appendUnscaled(b.scratch[:0], v)
 	b.addLong(int64(scale))

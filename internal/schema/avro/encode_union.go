@@ -12,10 +12,10 @@ type reading struct {
 	tagged bool
 }
 
-// A place is a value that may belong to a union.
+// A place is a value with the type that it may have.
 type place struct {
-	union *node
-	v     *value.Value
+	n *node
+	v *value.Value
 }
 
 // A choice has the reading for a place, or the reason why no reading fits.
@@ -31,7 +31,7 @@ func (b *builder) addUnion(n *node, v *value.Value) error {
 	}
 	var space [8]reading
 	readings := appendReadings(space[:0], n, v)
-	if last := len(readings) - 1; b.dialect == onlyAvro && last > 0 && readings[last].tagged {
+	if last := len(readings) - 1; b.avroJSON && last > 0 && readings[last].tagged {
 		readings = readings[last:]
 	}
 	if err := b.spend(len(n.children) / 4); err != nil {

@@ -25,10 +25,8 @@ func CompileEncoder(s *schema.Schema) (_ schema.Encoder, err error) {
 	}
 	const perType = 150 // for the indexes
 	e := &encoder{root: root, decoder: d, memory: d.Memory() + perType*int64(p.types)}
-	e.hasBareBytes = hasBareBytes(root, map[*node]bool{})
 	for _, n := range p.used {
 		e.hasDebezium = e.hasDebezium || n.debezium != nil
-		e.hasBytes = e.hasBytes || n.hasBytes()
 		e.memory += memoryOf(n.defaults)
 		if n.kind == kindUnion {
 			n.names = branchNames(n)
@@ -68,9 +66,7 @@ type encoder struct {
 	root        *node
 	decoder     schema.Decoder
 	hasDebezium bool
-	// hasBytes is set if the two dialects of JSON can differ.
-	hasBytes, hasBareBytes bool
-	memory                 int64
+	memory      int64
 }
 
 // Memory implements schema.Encoder.
@@ -111,7 +107,15 @@ func (e *encoder) encode(b *builder, v *value.Value, variant schema.Variant) (er
 	if b.pins, err = findPins(v, variant.Branches); err != nil {
 		return err
 	}
-	err = e.addRoot(b, v, variant.AvroJSON)
+	b.avroJSON = variant.AvroJSON
+	if e.root.isRaw { // see rawDecoder
+		b.out, err = b.appendBytes(b.out, e.root, v)
+	} else {
+		err = b.add(e.root, v)
+	}
+	if err == nil && !b.avroJSON {
+		err = b.clues.check(v)
+	}
 	if b.fatal != nil {
 		return b.fatal
 	} else if err != nil {

@@ -99,3 +99,9 @@ func primitive(name string) (kind, bool) {
 	i := slices.Index(primitives, name)
 	return kind(i), i >= 0
 }
+
+func (n *node) hasBytes() bool { return n.kind == kindBytes || n.kind == kindFixed }
+
+func (n *node) isDecimal() bool {
+	return n.logical.form == formDecimal || n.logical.form == formBigDecimal
+}

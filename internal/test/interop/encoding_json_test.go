@@ -9,7 +9,7 @@ import (
 	"klogfs/internal/test/kafkatest"
 )
 
-// TestAvroJSON stores what Apache Avro prints as JSON. Each line gets Avro's own bytes, or is refused until the user names
+// TestAvroJSON stores what Apache Avro prints as JSON. Each line gets Avro's own bytes, and is refused until the user names
 // that JSON.
 func TestAvroJSON(t *testing.T) {
 	t.Parallel()
@@ -23,11 +23,11 @@ func TestAvroJSON(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(sh.dir, "schema"), fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"s","version":1}|{"id":1,"schema":%q}`, schema))
 	const functions = `store() { cut -f 2 "$1" | klogfs produce --format decoded --value-schema s "${@:2}"; }
 		same() { cmp <(klogfs cat --format jsonl data "$1" | jq -r '.value | .base64? // @base64') <(cut -f 1 "$1"); }; `
-	sh.run(`mkdir data; for t in _schemas all certain; do klogfs topic create --log-dirs data --topic $t; done; klogfs produce -K '|' data _schemas schema`)
+	sh.run(`mkdir data; for t in _schemas all; do klogfs topic create --log-dirs data --topic $t; done; klogfs produce -K '|' data _schemas schema`)
 	sh.run(functions + `store all --avro-json data all; same all`)
 
-	// Only lines whose decimal is made of the characters of numbers can have two meanings.
-	sh.run(functions + `grep -Ev '"amount":\{"bytes":"[-+0-9.,eE ]+"' all > certain; store certain data certain; same certain`)
+	sh.check(functions+`awk 'NR % 3300 == 0' all > some
+		{ store some --dry-run data all 2>&1 || true; } | grep -c -e --avro-json`, "10")
 	sh.check(functions+`grep -E '"amount":\{"bytes":"[1-9][0-9]"\},"data":null,"hash":null' all | sed -n 1,10p > doubtful
 		{ store doubtful --dry-run data all 2>&1 || true; } | grep -c 'has two meanings'`, "10")
 }
