@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"klogfs/internal/schema"
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 // A builder appends one value as a message. After an error, out and members have leftovers.
@@ -34,7 +34,7 @@ func (b *builder) release() {
 }
 
 // message appends the fields of a message.
-func (b *builder) message(p *plan, v *input.Value) error {
+func (b *builder) message(p *plan, v *value.Value) error {
 	if p.form != nil {
 		return p.form(b, p, v)
 	}
@@ -42,7 +42,7 @@ func (b *builder) message(p *plan, v *input.Value) error {
 }
 
 // field appends a field with its tags. It leaves out a default that has no presence.
-func (b *builder) field(f *field, v *input.Value) error {
+func (b *builder) field(f *field, v *value.Value) error {
 	switch {
 	case f.isMap:
 		return b.entries(f, v)
@@ -53,7 +53,7 @@ func (b *builder) field(f *field, v *input.Value) error {
 }
 
 // single appends a tag and one value.
-func (b *builder) single(f *field, v *input.Value, keepDefault bool) error {
+func (b *builder) single(f *field, v *value.Value, keepDefault bool) error {
 	if f.wire == protowire.StartGroupType {
 		b.out = protowire.AppendTag(b.out, f.number, protowire.StartGroupType)
 		err := b.message(f.message, v)
@@ -82,26 +82,26 @@ func (b *builder) number(f *field, bits uint64) {
 	b.out = appendNumber(protowire.AppendTag(b.out, f.number, f.wire), f, bits)
 }
 
-func (b *builder) list(f *field, v *input.Value) error {
-	if v.Kind != input.Array {
+func (b *builder) list(f *field, v *value.Value) error {
+	if v.Kind != value.Array {
 		return v.Expected("an array")
 	} else if f.packed {
 		return b.packed(f, v)
 	}
 	for i := range v.Children {
 		if err := b.single(f, &v.Children[i], true); err != nil {
-			return input.InElement(i, err)
+			return value.InElement(i, err)
 		}
 	}
 	return nil
 }
 
-func (b *builder) packed(f *field, v *input.Value) error {
+func (b *builder) packed(f *field, v *value.Value) error {
 	s := b.begin(f)
 	for i := range v.Children {
 		bits, err := parseNumber(f, &v.Children[i])
 		if err != nil {
-			return input.InElement(i, err)
+			return value.InElement(i, err)
 		}
 		b.out = appendNumber(b.out, f, bits)
 	}
@@ -110,8 +110,8 @@ func (b *builder) packed(f *field, v *input.Value) error {
 }
 
 // entries appends a map in the order of the input. The official libraries write both key and value even if they are defaults.
-func (b *builder) entries(f *field, v *input.Value) error {
-	if v.Kind != input.Object {
+func (b *builder) entries(f *field, v *value.Value) error {
+	if v.Kind != value.Object {
 		return v.Expected("an object")
 	}
 	for i := range v.Children {
@@ -121,7 +121,7 @@ func (b *builder) entries(f *field, v *input.Value) error {
 			err = b.single(f.message.fields[1], element, true)
 		}
 		if err != nil {
-			return input.InMember(string(element.Name), err)
+			return value.InMember(string(element.Name), err)
 		}
 		b.end(s, true)
 	}

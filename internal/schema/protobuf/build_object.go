@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"klogfs/internal/base/usertext"
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 // The members that aren't fields.
@@ -19,19 +19,19 @@ const unknownMember, typeMember = "@unknown", "@type"
 // A member is a member of an object with its field.
 type member struct {
 	*field
-	v *input.Value
+	v *value.Value
 }
 
 // object appends a message that is given as an object of its fields.
-func (b *builder) object(p *plan, v *input.Value) error { return b.objectExcept(p, v, nil) }
+func (b *builder) object(p *plan, v *value.Value) error { return b.objectExcept(p, v, nil) }
 
 // objectExcept is like object, but skips one member.
-func (b *builder) objectExcept(p *plan, v, skipped *input.Value) error {
-	if v.Kind != input.Object {
+func (b *builder) objectExcept(p *plan, v, skipped *value.Value) error {
+	if v.Kind != value.Object {
 		return v.Expected("an object for " + p.String())
 	}
 	first := len(b.members)
-	var unknown *input.Value
+	var unknown *value.Value
 	for i := range v.Children {
 		child := &v.Children[i]
 		switch f := p.byName[string(child.Name)]; {
@@ -39,7 +39,7 @@ func (b *builder) objectExcept(p *plan, v, skipped *input.Value) error {
 		case string(child.Name) == unknownMember:
 			unknown = child
 		case f == nil:
-			return input.InMember(string(child.Name), noSuchField(p, string(child.Name)))
+			return value.InMember(string(child.Name), noSuchField(p, string(child.Name)))
 		default:
 			b.members = append(b.members, member{f, child})
 		}
@@ -50,12 +50,12 @@ func (b *builder) objectExcept(p *plan, v, skipped *input.Value) error {
 	}
 	for _, m := range set {
 		if err := b.field(m.field, m.v); err != nil {
-			return input.InMember(string(m.v.Name), err)
+			return value.InMember(string(m.v.Name), err)
 		}
 	}
-	if b.members = b.members[:first]; unknown != nil && unknown.Kind != input.Null {
+	if b.members = b.members[:first]; unknown != nil && unknown.Kind != value.Null {
 		if b.out, err = appendUnknown(b.out, p, unknown); err != nil {
-			return input.InMember(unknownMember, err)
+			return value.InMember(unknownMember, err)
 		}
 	}
 	return nil
@@ -69,10 +69,10 @@ func arrange(p *plan, members []member) ([]member, error) {
 	for _, m := range members {
 		switch {
 		case m.field == previous.field:
-			return nil, input.InMember(string(m.v.Name), fmt.Errorf("it is the same field as %.60q; remove one", previous.v.Name))
-		case m.v.Kind == input.Null && (!m.takesNull || m.repeated):
+			return nil, value.InMember(string(m.v.Name), fmt.Errorf("it is the same field as %.60q; remove one", previous.v.Name))
+		case m.v.Kind == value.Null && (!m.takesNull || m.repeated):
 		case len(set) > 0 && set[len(set)-1].slot == m.slot:
-			return nil, input.InMember(string(m.v.Name),
+			return nil, value.InMember(string(m.v.Name),
 				fmt.Errorf("%.60q is set too, and both are in the oneof %.60s; remove one", set[len(set)-1].v.Name, m.desc.ContainingOneof().Name()))
 		default:
 			set = append(set, m)
@@ -81,7 +81,7 @@ func arrange(p *plan, members []member) ([]member, error) {
 	}
 	for _, f := range p.required { // the official libraries refuse to read a message without them
 		if _, ok := slices.BinarySearchFunc(set, f.rank, func(m member, rank int32) int { return cmp.Compare(m.rank, rank) }); !ok {
-			return nil, input.InMember(f.name, fmt.Errorf("it is missing, but %s requires it", p))
+			return nil, value.InMember(f.name, fmt.Errorf("it is missing, but %s requires it", p))
 		}
 	}
 	slices.SortFunc(set, func(a, b member) int { return cmp.Compare(a.number, b.number) })
@@ -113,7 +113,7 @@ func squeeze(name string) string { return strings.ToLower(withoutMarks.Replace(n
 
 // appendUnknown appends the bytes of "@unknown". They must not set a field that the schema has, because they would
 // silently override its member.
-func appendUnknown(dst []byte, p *plan, v *input.Value) ([]byte, error) {
+func appendUnknown(dst []byte, p *plan, v *value.Value) ([]byte, error) {
 	out, err := v.AppendBytes(dst)
 	if err != nil {
 		return dst, err

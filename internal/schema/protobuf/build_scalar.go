@@ -11,11 +11,11 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 // parseNumber returns the bits of a value that isn't a string, bytes or a message. They are as those of numberBits.
-func parseNumber(f *field, v *input.Value) (uint64, error) {
+func parseNumber(f *field, v *value.Value) (uint64, error) {
 	switch f.kind {
 	case protoreflect.BoolKind:
 		if set, err := v.Bool(); !set {
@@ -29,13 +29,13 @@ func parseNumber(f *field, v *input.Value) (uint64, error) {
 		x, err := v.Float(64)
 		return math.Float64bits(x), err
 	case protoreflect.EnumKind:
-		if v.Kind != input.Number {
+		if v.Kind != value.Number {
 			return parseEnum(f, v)
 		}
 	default:
 	}
 	least, most := bounds(f.kind)
-	if v.Kind == input.Number || v.Kind == input.String { // the standard mapping writes 64 bits in strings
+	if v.Kind == value.Number || v.Kind == value.String { // the standard mapping writes 64 bits in strings
 		if bits, ok := parseInteger(v.Text, least, most); ok {
 			return bits, nil
 		}
@@ -72,10 +72,10 @@ func parseInteger(text []byte, least int64, most uint64) (bits uint64, ok bool) 
 }
 
 // parseEnum returns the number for a name.
-func parseEnum(f *field, v *input.Value) (uint64, error) {
-	if v.Kind == input.Null && f.takesNull {
+func parseEnum(f *field, v *value.Value) (uint64, error) {
+	if v.Kind == value.Null && f.takesNull {
 		return f.unset, nil
-	} else if n, ok := f.names.numbers[string(v.Text)]; ok && v.Kind == input.String {
+	} else if n, ok := f.names.numbers[string(v.Text)]; ok && v.Kind == value.String {
 		return uint64(n), nil
 	}
 	return 0, v.Expected("one of " + list(f.names.names, strings.Clone))
@@ -113,12 +113,12 @@ func appendNumber(dst []byte, f *field, bits uint64) []byte {
 }
 
 // appendText appends a string or bytes without a tag and a length.
-func appendText(dst []byte, f *field, v *input.Value) ([]byte, error) {
+func appendText(dst []byte, f *field, v *value.Value) ([]byte, error) {
 	if f.kind == protoreflect.BytesKind {
 		return v.AppendBytes(dst)
 	}
 	text, err := v.Chars()
-	if v.Kind != input.String && f.onlyUTF8 && !utf8.Valid(text) { // the parser has checked strings
+	if v.Kind != value.String && f.onlyUTF8 && !utf8.Valid(text) { // the parser has checked strings
 		return dst, errors.New("expected a string in UTF-8, because readers of this schema refuse other bytes")
 	}
 	return append(dst, text...), err

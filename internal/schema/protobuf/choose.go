@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 const nameOne = `name one in "message" of "valueSchema" or "keySchema" in write.jsonl, or with --value-message or --key-message of klogfs produce`
@@ -13,7 +13,7 @@ const nameOne = `name one in "message" of "valueSchema" or "keySchema" in write.
 //
 // It doesn't prefer a message of which the value has all fields. {"id":1} has all fields of a key, but may be an order
 // whose other fields an edit, an older schema or the standard JSON mapping has left out.
-func (b *builder) choose(v *input.Value, name string) (*plan, error) {
+func (b *builder) choose(v *value.Value, name string) (*plan, error) {
 	d := b.decoder
 	if d.only != nil {
 		return d.only, nil
@@ -43,7 +43,7 @@ func (b *builder) choose(v *input.Value, name string) (*plan, error) {
 }
 
 // try encodes a value, and drops the result.
-func (b *builder) try(p *plan, v *input.Value) error {
+func (b *builder) try(p *plan, v *value.Value) error {
 	size, members := len(b.out), len(b.members)
 	err := b.message(p, v)
 	b.out, b.members = b.out[:size], b.members[:members]
@@ -51,7 +51,7 @@ func (b *builder) try(p *plan, v *input.Value) error {
 }
 
 // explainMisfit returns the error of the top-level message that knows most members of a value, and lacks fewest.
-func (b *builder) explainMisfit(v *input.Value) error {
+func (b *builder) explainMisfit(v *value.Value) error {
 	var best *plan
 	var bestScore []int
 	for _, p := range b.decoder.own {
@@ -60,14 +60,14 @@ func (b *builder) explainMisfit(v *input.Value) error {
 		}
 	}
 	e := withPath(b.try(best, v))
-	return &input.PathError{Path: e.Path, Err: fmt.Errorf("%w (no message fits; the closest is %.100s)", e.Err, best.name())}
+	return &value.PathError{Path: e.Path, Err: fmt.Errorf("%w (no message fits; the closest is %.100s)", e.Err, best.name())}
 }
 
 // strangers counts the members of a value that can't be fields of a message.
-func strangers(p *plan, v *input.Value) (n int) {
+func strangers(p *plan, v *value.Value) (n int) {
 	if p.form != nil {
 		return 0
-	} else if v.Kind != input.Object {
+	} else if v.Kind != value.Object {
 		return 1
 	}
 	for i := range v.Children {
@@ -79,7 +79,7 @@ func strangers(p *plan, v *input.Value) (n int) {
 }
 
 // missing counts the fields that the decoder always prints for a message, and a value doesn't have.
-func missing(p *plan, v *input.Value) int {
+func missing(p *plan, v *value.Value) int {
 	n := len(p.always)
 	for i := range v.Children {
 		name := v.Children[i].Name

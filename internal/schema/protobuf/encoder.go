@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"klogfs/internal/schema"
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 // An encoder has a decoder whose plans have rules.
@@ -42,7 +42,7 @@ func (e encoder) IsString() bool {
 }
 
 // Encode implements schema.Encoder. It appends the message indexes, and then the message. If it fails, it returns dst.
-func (e encoder) Encode(dst []byte, v *input.Value, variant schema.Variant) ([]byte, error) {
+func (e encoder) Encode(dst []byte, v *value.Value, variant schema.Variant) ([]byte, error) {
 	if len(variant.Branches) > 0 {
 		return dst, errors.New("a Protobuf schema has no unions; remove the branches")
 	}
@@ -80,9 +80,9 @@ func (b *builder) check(p *plan, payload []byte) error {
 }
 
 // withPath gives an error about the whole value the empty path.
-func withPath(err error) *input.PathError {
-	if e, ok := errors.AsType[*input.PathError](err); ok {
+func withPath(err error) *value.PathError {
+	if e, ok := errors.AsType[*value.PathError](err); ok {
 		return e
 	}
-	return &input.PathError{Err: err}
+	return &value.PathError{Err: err}
 }

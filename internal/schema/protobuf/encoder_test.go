@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"klogfs/internal/schema"
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 func mustEncoder(t testing.TB, s *schema.Schema) encoder {
@@ -20,9 +20,9 @@ func mustEncoder(t testing.TB, s *schema.Schema) encoder {
 	return e.(encoder)
 }
 
-func parseJSON(t testing.TB, text string) *input.Value {
+func parseJSON(t testing.TB, text string) *value.Value {
 	t.Helper()
-	v, err := new(input.Parser).Parse([]byte(text))
+	v, err := new(value.Parser).Parse([]byte(text))
 	if err != nil {
 		t.Fatalf("%.300s: %v", text, err)
 	}
@@ -46,7 +46,7 @@ func rewrite(t testing.TB, s *schema.Schema, text string) string {
 	payload, err := encodeJSON(t, mustEncoder(t, s), text, "M")
 	if err == nil {
 		return run(t, s, schema.Payload{Data: []byte(payload)})
-	} else if _, ok := errors.AsType[*input.PathError](err); !ok {
+	} else if _, ok := errors.AsType[*value.PathError](err); !ok {
 		t.Errorf("%.300s: the error has no path: %v", text, err)
 	}
 	return err.Error()

@@ -7,11 +7,11 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 // A form is the inverse of a special. It also takes the object of fields to which the decoder falls back.
-type form func(b *builder, p *plan, v *input.Value) error
+type form func(b *builder, p *plan, v *value.Value) error
 
 // findForm returns the form of a type that has a special.
 func findForm(name protoreflect.FullName) form {
@@ -42,8 +42,8 @@ func findForm(name protoreflect.FullName) form {
 
 // orObject completes the form of a type whose special never writes an object.
 func orObject(f form) form {
-	return func(b *builder, p *plan, v *input.Value) error {
-		if v.Kind == input.Object {
+	return func(b *builder, p *plan, v *value.Value) error {
+		if v.Kind == value.Object {
 			return b.object(p, v)
 		}
 		return f(b, p, v)
@@ -51,8 +51,8 @@ func orObject(f form) form {
 }
 
 // buildBare is for wrappers and ListValue.
-func buildBare(b *builder, p *plan, v *input.Value) error {
-	if v.Kind == input.Object && v.Member("base64") == nil {
+func buildBare(b *builder, p *plan, v *value.Value) error {
+	if v.Kind == value.Object && v.Member("base64") == nil {
 		return b.object(p, v)
 	}
 	return b.field(p.fields[0], v)
@@ -74,12 +74,12 @@ func (b *builder) integers(fields []*field, values ...int64) error {
 }
 
 // buildFieldMask keeps the spelling of the paths, as the decoder does.
-func buildFieldMask(b *builder, p *plan, v *input.Value) error {
+func buildFieldMask(b *builder, p *plan, v *value.Value) error {
 	if v.Is("") {
 		return nil
 	}
 	for path := range bytes.SplitSeq(v.Text, []byte(",")) {
-		if v.Kind != input.String || !protoreflect.FullName(path).IsValid() {
+		if v.Kind != value.String || !protoreflect.FullName(path).IsValid() {
 			return v.Expected(`paths such as "name,address.city"`)
 		}
 		b.bytes(p.fields[0], path)
@@ -87,7 +87,7 @@ func buildFieldMask(b *builder, p *plan, v *input.Value) error {
 	return nil
 }
 
-func buildGoogleDecimal(b *builder, p *plan, v *input.Value) error {
+func buildGoogleDecimal(b *builder, p *plan, v *value.Value) error {
 	if !decimalText().Match(v.Text) {
 		return v.Expected(`a decimal number such as "12.50"`)
 	}
@@ -96,7 +96,7 @@ func buildGoogleDecimal(b *builder, p *plan, v *input.Value) error {
 }
 
 // buildConfluentDecimal sets the precision to the number of digits, as Java's BigDecimal has it.
-func buildConfluentDecimal(b *builder, p *plan, v *input.Value) error {
+func buildConfluentDecimal(b *builder, p *plan, v *value.Value) error {
 	unscaled, scale, err := v.Decimal()
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func buildConfluentDecimal(b *builder, p *plan, v *input.Value) error {
 		scale, precision = -zeros, precision-zeros
 	}
 	s := b.begin(p.fields[0])
-	b.out, b.text.B = input.AppendTwosComplement(b.out, unscaled), b.text.B[:0]
+	b.out, b.text.B = value.AppendTwosComplement(b.out, unscaled), b.text.B[:0]
 	if err := b.text.Decimal(b.out[s.content:], scale); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
 // The indexes of the fields of google.protobuf.Value.
@@ -20,17 +20,17 @@ const (
 	listValue
 )
 
-func buildStruct(b *builder, p *plan, v *input.Value) error {
+func buildStruct(b *builder, p *plan, v *value.Value) error {
 	if hasUnknownFields(p, v) {
 		return b.object(p, v)
 	}
 	return b.field(p.fields[0], v)
 }
 
-func buildValue(b *builder, p *plan, v *input.Value) error {
+func buildValue(b *builder, p *plan, v *value.Value) error {
 	i := [...]int{
-		input.Null: nullValue, input.Number: numberValue, input.String: stringValue, input.Bool: boolValue,
-		input.Object: structValue, input.Array: listValue,
+		value.Null: nullValue, value.Number: numberValue, value.String: stringValue, value.Bool: boolValue,
+		value.Object: structValue, value.Array: listValue,
 	}[v.Kind]
 	if hasUnknownFields(p, v) || isOddValue(v) {
 		return b.object(p, v)
@@ -43,7 +43,7 @@ func buildValue(b *builder, p *plan, v *input.Value) error {
 // hasUnknownFields reports whether an object is the fallback for a Struct, Value or ListValue with unknown fields. That has
 // at most one field, and then "@unknown". The keys of a Struct can't be mistaken for a field, because the decoder sorts
 // them, and "@" comes before the letters.
-func hasUnknownFields(p *plan, v *input.Value) bool {
+func hasUnknownFields(p *plan, v *value.Value) bool {
 	n := len(v.Children)
 	if n == 0 || n > 2 || string(v.Children[n-1].Name) != unknownMember {
 		return false
@@ -56,7 +56,7 @@ func hasUnknownFields(p *plan, v *input.Value) bool {
 }
 
 // isOddValue reports whether an object is the fallback for a Value that JSON has no value for.
-func isOddValue(v *input.Value) bool {
+func isOddValue(v *value.Value) bool {
 	if len(v.Children) != 1 {
 		return false
 	}
@@ -70,14 +70,14 @@ func isOddValue(v *input.Value) bool {
 	return false
 }
 
-func buildAny(b *builder, p *plan, v *input.Value) error {
+func buildAny(b *builder, p *plan, v *value.Value) error {
 	url := v.Member(typeMember)
 	if url == nil {
 		return b.object(p, v)
 	} else if err := b.field(p.fields[0], url); err != nil {
-		return input.InMember(typeMember, err)
+		return value.InMember(typeMember, err)
 	}
-	var only *input.Value // "value", if there are no other members
+	var only *value.Value // "value", if there are no other members
 	if len(v.Children) == 2 {
 		only = v.Member("value")
 	}
@@ -90,7 +90,7 @@ func buildAny(b *builder, p *plan, v *input.Value) error {
 		err = fmt.Errorf(`the schema and its imports have no message %.100q; give only "@type", and "value" in base64`, name)
 	case only != nil && (inner.form != nil || inner.name() == "google.protobuf.Empty"):
 		if err = b.message(inner, only); err != nil {
-			err = input.InMember("value", err)
+			err = value.InMember("value", err)
 		}
 	case inner.form != nil:
 		err = fmt.Errorf(`expected only "@type" and "value" for %s`, inner)

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	input "klogfs/internal/schema/value"
+	"klogfs/internal/schema/value"
 )
 
-func buildTimestamp(b *builder, p *plan, v *input.Value) error {
+func buildTimestamp(b *builder, p *plan, v *value.Value) error {
 	t, err := v.Timestamp()
 	if err != nil {
 		return err
@@ -17,7 +17,7 @@ func buildTimestamp(b *builder, p *plan, v *input.Value) error {
 	return b.integers(p.fields, t.Unix(), int64(t.Nanosecond()))
 }
 
-func buildDate(b *builder, p *plan, v *input.Value) error {
+func buildDate(b *builder, p *plan, v *value.Value) error {
 	t, err := v.Date()
 	if err != nil {
 		return err
@@ -27,7 +27,7 @@ func buildDate(b *builder, p *plan, v *input.Value) error {
 	return b.integers(p.fields, int64(t.Year()), int64(t.Month()), int64(t.Day()))
 }
 
-func buildDuration(b *builder, p *plan, v *input.Value) error {
+func buildDuration(b *builder, p *plan, v *value.Value) error {
 	text, hasUnit := bytes.CutSuffix(v.Text, []byte("s"))
 	text, negative := bytes.CutPrefix(text, []byte("-"))
 	whole, nanos := cutNanos(text)
@@ -42,7 +42,7 @@ func buildDuration(b *builder, p *plan, v *input.Value) error {
 }
 
 // buildTimeOfDay allows 24:00:00 and leap seconds, which package time doesn't.
-func buildTimeOfDay(b *builder, p *plan, v *input.Value) error {
+func buildTimeOfDay(b *builder, p *plan, v *value.Value) error {
 	text := v.Text
 	if len(text) == len("14:00") { // Java leaves out the seconds if they are 0
 		text = slices.Concat(text, []byte(":00"))

@@ -11,10 +11,10 @@ import (
 )
 
 // entries writes a map, sorted by key. Of entries with the same key, the last one counts.
-func (r *renderer) entries(entry *plan, values []value) error {
+func (r *renderer) entries(entry *plan, values []occurrence) error {
 	key, element := entry.fields[0], entry.fields[1]
 	type keyed struct {
-		key   value
+		key   occurrence
 		index int
 	}
 	sorted := make([]keyed, len(values))
@@ -42,7 +42,7 @@ func (r *renderer) entries(entry *plan, values []value) error {
 	return r.close('}')
 }
 
-func (r *renderer) compareKeys(f *field, a, b value) int {
+func (r *renderer) compareKeys(f *field, a, b occurrence) int {
 	switch f.kind {
 	case protoreflect.StringKind:
 		return bytes.Compare(r.bytes(a), r.bytes(b))
@@ -54,7 +54,7 @@ func (r *renderer) compareKeys(f *field, a, b value) int {
 }
 
 // mapKey writes a key, which must be a string in JSON.
-func (r *renderer) mapKey(f *field, v value) error {
+func (r *renderer) mapKey(f *field, v occurrence) error {
 	if f.kind == protoreflect.StringKind {
 		return r.scalar(f, v)
 	}

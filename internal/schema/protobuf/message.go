@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// A value is one occurrence of a field in a payload, or one number of a packed field. It has no pointers, so that the
+// An occurrence is one value of a field in a payload, or one number of a packed field. It has no pointers, so that the
 // garbage collector can ignore it.
-type value struct {
+type occurrence struct {
 	rank, slot int32 // of its field
 	// bits has a number, or a span: of reader.done for a message, and of reader.data for strings, bytes and unknown fields.
 	bits uint64
@@ -22,7 +22,7 @@ const unknownSlot = math.MaxInt32
 
 func spanBits(from, to int) uint64 { return uint64(from)<<32 | uint64(to) }
 
-func (v value) span() (from, to int) { return int(v.bits >> 32), int(uint32(v.bits)) }
+func (v occurrence) span() (from, to int) { return int(v.bits >> 32), int(uint32(v.bits)) }
 
 // numberBits returns the bits of a number that is encoded as v. A signed integer is extended to 64 bits.
 func numberBits(kind protoreflect.Kind, v uint64) uint64 {
@@ -43,7 +43,7 @@ func numberBits(kind protoreflect.Kind, v uint64) uint64 {
 }
 
 // isZero reports whether a number is 0, or a string is empty.
-func (v value) isZero(f *field) bool {
+func (v occurrence) isZero(f *field) bool {
 	if from, to := v.span(); f.wire == protowire.BytesType {
 		return from == to
 	}
@@ -51,12 +51,12 @@ func (v value) isZero(f *field) bool {
 }
 
 // A message has the values of a message, sorted by slot. Those with the same slot are in the order of the payload.
-type message []value
+type message []occurrence
 
 func (m message) sort() {
 	for i := 1; i < len(m); i++ {
 		if m[i].slot < m[i-1].slot { // most serializers write the fields in order
-			slices.SortStableFunc(m, func(a, b value) int { return cmp.Compare(a.slot, b.slot) })
+			slices.SortStableFunc(m, func(a, b occurrence) int { return cmp.Compare(a.slot, b.slot) })
 			return
 		}
 	}
@@ -66,7 +66,7 @@ func (m message) hasUnknown() bool { return len(m) > 0 && m[len(m)-1].slot == un
 
 // cut returns the values in the first slot, which are all of one field, and the other slots. A member of a oneof clears
 // the others, so it leaves out all values up to the last one of another member. m must not be empty.
-func (m message) cut() (values []value, rest message) {
+func (m message) cut() (values []occurrence, rest message) {
 	from, to := 0, 1
 	for ; to < len(m) && m[to].slot == m[0].slot; to++ {
 		if m[to].rank != m[from].rank {
@@ -77,9 +77,9 @@ func (m message) cut() (values []value, rest message) {
 }
 
 // valuesOf returns the values of a field.
-func (m message) valuesOf(f *field) []value {
+func (m message) valuesOf(f *field) []occurrence {
 	for len(m) > 0 {
-		var values []value
+		var values []occurrence
 		if values, m = m.cut(); values[0].rank == f.rank {
 			return values
 		}
@@ -88,27 +88,27 @@ func (m message) valuesOf(f *field) []value {
 }
 
 // last returns the value that counts for a field that is neither repeated nor a message.
-func (f *field) last(values []value) value {
+func (f *field) last(values []occurrence) occurrence {
 	if len(values) == 0 {
-		return value{bits: f.unset}
+		return occurrence{bits: f.unset}
 	}
 	return values[len(values)-1]
 }
 
 // bytes returns a part of the payload.
-func (r *reader) bytes(v value) []byte {
+func (r *reader) bytes(v occurrence) []byte {
 	from, to := v.span()
 	return r.data[from:to]
 }
 
 // content returns the message that is a value.
-func (r *reader) content(v value) message {
+func (r *reader) content(v occurrence) message {
 	from, to := v.span()
 	return r.done[from:to]
 }
 
 // merge returns the message that the values of a field make together.
-func (r *reader) merge(values []value) message {
+func (r *reader) merge(values []occurrence) message {
 	if len(values) == 1 {
 		return r.content(values[0])
 	}

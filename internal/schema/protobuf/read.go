@@ -29,7 +29,7 @@ func (e limitError) Unwrap() error { return e.error }
 type reader struct {
 	data []byte
 	// pending has the values of the messages that have begun. When one ends, its values move to done.
-	pending, done    []value
+	pending, done    []occurrence
 	values, messages int    // how many were read
 	anyBytes         int    // how many more bytes may be unpacked from messages of type Any
 	notUTF8          *field // the first one with a string that it must not have
@@ -45,7 +45,7 @@ func (r *reader) read(p *plan, from, to int) (message, error) {
 	if r.notUTF8 != nil {
 		return nil, fmt.Errorf("field %s contains invalid UTF-8", r.notUTF8.desc.FullName())
 	}
-	return r.content(value{bits: r.finish(0)}), nil
+	return r.content(occurrence{bits: r.finish(0)}), nil
 }
 
 // finish makes a message of the pending values from an index on, and returns its span.
@@ -61,9 +61,9 @@ func (r *reader) finish(first int) uint64 {
 }
 
 // add adds a pending value. It doubles the capacity, because the small steps of append make much garbage.
-func (r *reader) add(v value) {
+func (r *reader) add(v occurrence) {
 	if len(r.pending) == cap(r.pending) {
-		r.pending = append(make([]value, 0, 2*len(r.pending)), r.pending...)
+		r.pending = append(make([]occurrence, 0, 2*len(r.pending)), r.pending...)
 	}
 	r.pending = append(r.pending, v)
 }
@@ -143,7 +143,7 @@ func (r *reader) readValue(p *plan, f *field, b []byte, at, level int) (next int
 	if f.message != nil {
 		bits = r.finish(first)
 	}
-	r.add(value{f.rank, f.slot, bits})
+	r.add(occurrence{f.rank, f.slot, bits})
 	return next, nil
 }
 
@@ -163,7 +163,7 @@ func (r *reader) readPacked(p *plan, f *field, b []byte, at int) (int, error) {
 				return 0, err
 			}
 		}
-		r.add(value{f.rank, f.slot, numberBits(f.kind, v)})
+		r.add(occurrence{f.rank, f.slot, numberBits(f.kind, v)})
 		at += n
 	}
 	return next, nil
@@ -184,7 +184,7 @@ func (r *reader) readUnknown(p *plan, b []byte, at, level int) (next int, err er
 		next = start + n
 	}
 	r.pending = r.pending[:first]
-	r.add(value{unknownSlot, unknownSlot, spanBits(at, next)})
+	r.add(occurrence{unknownSlot, unknownSlot, spanBits(at, next)})
 	return next, err
 }
 

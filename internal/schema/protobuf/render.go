@@ -75,7 +75,7 @@ func (r *renderer) fields(p *plan, m message) error {
 	}
 	for always := p.always; ; {
 		var f *field
-		var values []value
+		var values []occurrence
 		switch {
 		case len(always) > 0 && (len(m) == 0 || always[0].slot < m[0].slot):
 			f = always[0]
@@ -103,7 +103,7 @@ func (r *renderer) fields(p *plan, m message) error {
 	}
 }
 
-func (r *renderer) unknown(values []value) {
+func (r *renderer) unknown(values []occurrence) {
 	var all []byte
 	for _, v := range values {
 		all = append(all, r.bytes(v)...)
@@ -115,7 +115,7 @@ func (r *renderer) unknown(values []value) {
 }
 
 // field writes what the values of a field make together.
-func (r *renderer) field(f *field, values []value) error {
+func (r *renderer) field(f *field, values []occurrence) error {
 	switch {
 	case f.isMap:
 		return r.entries(f.message, values)
@@ -130,7 +130,7 @@ func (r *renderer) field(f *field, values []value) error {
 	return r.w.Err()
 }
 
-func (r *renderer) list(f *field, values []value) error {
+func (r *renderer) list(f *field, values []occurrence) error {
 	err := r.open('[')
 	for i := 0; err == nil && i < len(values); i++ {
 		if i > 0 {
@@ -149,7 +149,7 @@ func (r *renderer) list(f *field, values []value) error {
 }
 
 // scalar writes a value that isn't a message.
-func (r *renderer) scalar(f *field, v value) error {
+func (r *renderer) scalar(f *field, v occurrence) error {
 	switch w := r.w; f.kind {
 	case protoreflect.StringKind:
 		return w.Text(r.bytes(v))

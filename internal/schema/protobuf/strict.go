@@ -33,7 +33,7 @@ func (p *plan) checkRequired(m message) error {
 	}
 	found := 0
 	for len(m) > 0 && m[0].slot != unknownSlot {
-		var values []value
+		var values []occurrence
 		values, m = m.cut()
 		if p.fields[values[0].rank].desc.Cardinality() == protoreflect.Required {
 			found++

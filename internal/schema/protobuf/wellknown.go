@@ -71,7 +71,7 @@ func findSpecial(p *plan) special {
 }
 
 // get returns the value of a field of a well-known type that is neither repeated nor a message.
-func (p *plan) get(m message, number int) value {
+func (p *plan) get(m message, number int) occurrence {
 	f := p.fields[number-1]
 	return f.last(m.valuesOf(f))
 }
@@ -150,7 +150,7 @@ func anyMessage(r *renderer, p *plan, m message) (bool, error) {
 }
 
 // unpack returns the message in an Any. The plan is nil if the type is unknown or the value doesn't match it.
-func (r *renderer) unpack(url []byte, packed value) (*plan, message, error) {
+func (r *renderer) unpack(url []byte, packed occurrence) (*plan, message, error) {
 	p := r.plans[protoreflect.FullName(url[bytes.LastIndexByte(url, '/')+1:])]
 	from, to := packed.span()
 	if p == nil || to-from > r.anyBytes {
