@@ -64,7 +64,8 @@ func giveUp(pattern, reason string) {
 }
 
 // compile implements library.RegexpEngine. It prefers Go's engine, whose time is linear. That lacks lookaround,
-// back-references, some Unicode properties, and repeats above 1,000.
+// back-references, some Unicode properties, and repeats above 1,000. regexp2 has them, but can't serve alone: with a common
+// pattern such as ^(\w+\s?)*$, it runs out of time on one sentence that doesn't match.
 func (c *patternClock) compile(source string) (library.Regexp, error) {
 	forGo := translate(source, linear)
 	re, err := regexp.Compile(forGo.text)

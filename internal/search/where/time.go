@@ -14,6 +14,8 @@ type moment struct {
 }
 
 // parseMoment reads a time as in RFC 3339. It may lack its zone and its last parts, and have a space for the T.
+// The scanner of package value refuses the short forms that a condition needs, such as "2026-12", and takes forms that are only
+// texts here.
 func parseMoment(text string) (m moment, ok bool) {
 	const layout, dateSize = "2006-01-02T15:04:05", len(time.DateOnly)
 	if t, ok := postgresTime(text); ok {
