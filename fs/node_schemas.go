@@ -68,7 +68,7 @@ func (n *schemasNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 			file.Unavailable = errors.Is(err, schema.ErrUnavailable)
 		} else {
 			file.ForKeys = s.Key
-			file.Owners = schema.OwnersOf(s)
+			file.Owners = s.Owners
 		}
 		return file, nil
 	}, out)

@@ -32,6 +32,7 @@ func Pair(values, keys Meaning) (*Schema, error) {
 	pair := values.half()
 	if forKeys := keys.half(); !forKeys.Equal(pair) {
 		pair.Key = forKeys
+		pair.Owners.Keys = forKeys.Owners.Keys
 	}
 	return pair, nil
 }
@@ -42,23 +43,15 @@ type Owners struct {
 	Keys   bool `json:"ofKeys,omitempty"`
 }
 
-// OwnersOf returns the owners of a result of Pair, or of one of its halves.
-func OwnersOf(s *Schema) Owners {
-	return Owners{Values: s.owners.Values, Keys: s.ForKeys().owners.Keys}
-}
-
-// SetOwners completes a result of Pair, which may be nil.
-func SetOwners(pair *Schema, o Owners) {
-	for s := pair; s != nil; s = s.Key {
-		s.owners = o
-	}
-}
-
 // OwnedPair is like Pair, for meanings whose Ownership is known.
 func OwnedPair(values, keys Meaning) (*Schema, error) {
 	pair, err := Pair(values, keys)
-	SetOwners(pair, Owners{Values: values.isOwn(), Keys: keys.isOwn()})
-	return pair, err
+	if err != nil {
+		return nil, err
+	}
+	pair.Owners = Owners{Values: values.isOwn(), Keys: keys.isOwn()}
+	pair.ForKeys().Owners = pair.Owners
+	return pair, nil
 }
 
 func (m Meaning) isOwn() bool { return m.Err == nil && m.Ownership.IsOwn() }

@@ -43,8 +43,8 @@ type Schema struct {
 	Key *Schema `json:"-"`
 	// Foreign is set if all of its subjects were made for other data than the topic's keys.
 	Foreign bool `json:"foreignToKeys,omitempty"`
-	// owners is what OwnersOf returns.
-	owners Owners
+	// Owners is set in a result of OwnedPair, and in its Key. Only a File has it in its JSON.
+	Owners Owners `json:"-"`
 	// Unusable is set instead of the schema if the ID has one only for the keys, or only for the values. It has the reason.
 	Unusable string `json:"unusable,omitempty"`
 }

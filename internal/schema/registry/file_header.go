@@ -51,9 +51,9 @@ func (all *answers) isOwn(s *schema.Schema) bool {
 		return false
 	}
 	if all.areForKeys() {
-		return schema.OwnersOf(s).Keys
+		return s.Owners.Keys
 	}
-	return schema.OwnersOf(s).Values
+	return s.Owners.Values
 }
 
 // ownSchemaOf returns the answer for an ID if the topic's subject has it, and fails if it can't tell. Without a subject it

@@ -179,7 +179,8 @@ func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp naming.TopicParti
 		return nil, errors.New(file.Error)
 	}
 	file.Key = file.ForKeys
-	schema.SetOwners(file.Schema, file.Owners)
+	file.Schema.Owners = file.Owners
+	file.Schema.ForKeys().Owners = file.Owners
 	return file.Schema, nil
 }
 
