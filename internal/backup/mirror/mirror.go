@@ -3,7 +3,7 @@
 // Each partition has a replica, and each broker a fetcher. These goroutines work together:
 //
 //	topics.go     reads the metadata (metadata.go), adds topics, sets them aside (aside.go), and assigns replicas to fetchers
-//	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go, writeback.go)
+//	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, follow.go, leader_end.go, writeback.go)
 //	slow.go       gives partitions in tiered storage a second fetcher; backlog.go adds more for a backlog
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
 //	describe.go   saves the configuration of the cluster (settings.go), applies delayed changes (delay.go), and compacts the logs
@@ -14,6 +14,8 @@
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell
 // where to continue, so a start after a crash is like any other.
+//
+// An Upload copies a stopped mirror from a directory to a bucket (upload*.go).
 package mirror
 
 import (

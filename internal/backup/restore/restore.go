@@ -10,7 +10,8 @@
 //
 // With Options.Existing, the targets belong to a cluster that has its own metadata and groups (existing.go).
 // IntoCluster takes the first two steps, and leaves the rest to package replay (running.go).
-// Before that, it compares the schemas of both sides (schemas*.go, since.go). A move ends in move_checklist.go.
+// Before that, it compares the schemas of both sides (schemas*.go, since.go). A move has further rounds (catch_up.go,
+// final.go), and ends in move_checklist.go.
 //
 // # Fine points
 //

@@ -5,7 +5,7 @@
 //  1. looks at the cluster, and decides the settings of each topic (plan.go, repeats.go, settings.go, holding.go, policy.go),
 //  2. creates the topics, with settings that keep all records as they are (topics.go, claim.go),
 //  3. sends the records (send.go, window.go, pack.go), and notes their new offsets (offsets.go),
-//  4. reads them back (read_behind.go, read.go, verify.go, compacted.go),
+//  4. reads them back (read*.go, verify.go, compacted.go, audit.go),
 //  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go, groups_foreign.go).
 //
 // Its checklist says what applications may notice (findings.go, applications.go, groups_skipping.go).
@@ -13,7 +13,8 @@
 //
 // All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
 // again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
-// which batches it has (in_doubt.go). So the journal may be behind the cluster, but never ahead of it.
+// which batches it has (in_doubt.go). So the journal may be behind the cluster, but never ahead of it
+// (journal.go, state.go).
 //
 // A catch-up takes the same steps for what the backup has gained (rounds.go, untouched.go, losses.go, settings_again.go). It may
 // leave topics out (left_out.go, command.go), and looks for records that the old cluster has deleted early (deletions*.go).
