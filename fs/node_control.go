@@ -81,6 +81,6 @@ func (n *rootNode) enterTopicRequest(ctx context.Context, out *fuse.EntryOut) (*
 		return err
 	})
 	f.maxLine = 128 << 10
-	read := func(context.Context) (content, error) { return content{[]byte(tree.TopicRequests), n.m.started}, nil }
-	return n.enterSmallFile(ctx, idTopicRequest, read, f, out)
+	empty := func(context.Context) (content, error) { return content{modified: n.m.started}, nil }
+	return n.enterSmallFile(ctx, idTopicRequest, empty, f, out)
 }

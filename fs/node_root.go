@@ -32,6 +32,7 @@ var (
 	idGroups     = inode(syscall.S_IFDIR, 0, kindGroups, 0)
 	idMetrics    = inode(syscall.S_IFREG, 0, kindMetrics, 0)
 	idSample     = inode(syscall.S_IFREG, 0, kindSample, 0)
+	idVersion    = namedInode(syscall.S_IFLNK, 0, kindRootStatus, tree.VersionLink)
 )
 
 func idPartition(p source.Partition) gofs.StableAttr {
@@ -51,6 +52,8 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		return n.enterFile(ctx, idMetrics, n.m.metrics.content, out)
 	case tree.SampleFile:
 		return n.enterReport(ctx, idSample, n.m.sample, out)
+	case tree.VersionLink:
+		return n.enterLink(ctx, idVersion, fixedTarget(tree.Version), out)
 	case tree.SetAsideFile:
 		if n.m.can.SetAside != nil {
 			return n.enterFile(ctx, idRawRoot(name), n.m.setAside, out)

@@ -1,10 +1,8 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,7 +19,6 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
-	"klogfs/internal/source/tree"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -71,8 +68,7 @@ func isMountOfBucket(s source.Source) bool {
 func listSetAside(c *cli.Context, s source.Source) (entries []aside.Entry) {
 	info := s.Info()
 	if isMountOfBucket(s) {
-		list, err := os.ReadFile(filepath.Join(info.Name, tree.SetAsideFile))
-		if err != nil || json.Unmarshal(list, &entries) != nil {
+		if err := s.(*mounted.Mount).ReadSetAside(&entries); err != nil {
 			return nil
 		}
 		return entries

@@ -19,6 +19,7 @@ import (
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search/follow"
 	"klogfs/internal/source"
+	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
 	"klogfs/logstore/layout"
 )
@@ -118,11 +119,10 @@ func onlyPartition(c *cli.Context) (none naming.TopicPartition, _ error) {
 	if from.Mount == "" {
 		return none, usage("follow --topic needs the mount point of a mounted store; for other sources, use %s", instead)
 	}
-	s, err := openToRead(c, from, source.Options{})
+	s, err := mounted.OpenAnyVersion(from.Mount)
 	if err != nil {
 		return none, err
 	}
-	defer closeSoon(s)
 	all, err := partitionsOfTopics(c.Context, s, topics, from)
 	if err != nil {
 		return none, err
@@ -134,7 +134,7 @@ func onlyPartition(c *cli.Context) (none naming.TopicPartition, _ error) {
 }
 
 // partitionsOfTopics returns the partitions of some topics, which must exist.
-func partitionsOfTopics(ctx context.Context, s source.Source, topics source.Topics, from open.Address) ([]naming.TopicPartition, error) {
+func partitionsOfTopics(ctx context.Context, s mounted.TopicLister, topics source.Topics, from open.Address) ([]naming.TopicPartition, error) {
 	names, err := s.TopicNames(ctx)
 	if err != nil {
 		return nil, err

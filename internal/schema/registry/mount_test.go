@@ -2,6 +2,7 @@ package registry_test
 
 import (
 	"log/slog"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -25,6 +26,7 @@ func TestSchemasOfMount(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(dir, "2"), []byte(`{"error":"the reason"}`))
 	fixture.WriteFile(t, filepath.Join(dir, "3"), []byte(`{"schema":"the text","references":1}`))
 	fixture.WriteFile(t, filepath.Join(point, tree.StatusFile), []byte(`{"pid":1,"isolation":"read_committed"}`))
+	must(t, os.Symlink(tree.Version, filepath.Join(point, tree.VersionLink)))
 	m, err := mounted.Open(point, source.Options{})
 	must(t, err)
 	r := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler)})

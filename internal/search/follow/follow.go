@@ -1,4 +1,10 @@
 // Package follow prints the records of a partition in a mount as they arrive, also across restarts of the mount.
+//
+// It isn't built on package search, as klogfs cat --follow is. A search reads a mount through its hidden files, and so refuses
+// another tree.Version. But a follower outlives upgrades: the next mount may be of any release. So it reads the mount's own
+// text, through the files that the manual promises and tree.StableEndFile, and parses only the fields that it needs.
+// A search would also replace only the reading of ranges. Most of this package waits for the mount, and checks that the log
+// is still the one whose records were printed.
 package follow
 
 import (
@@ -19,7 +25,6 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/tree"
-	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
@@ -366,7 +371,9 @@ func (f *follower) identify() error {
 	if err != nil {
 		return err
 	}
-	var topic logstore.Topic
+	var topic struct {
+		ID string `json:"topicId"`
+	}
 	if err := tree.ReadJSON(filepath.Join(f.point, tree.TopicsDir, f.tp.Topic, tree.StatusFile), &topic); err != nil {
 		return err
 	}
@@ -385,7 +392,9 @@ func (f *follower) identify() error {
 
 // logEnd returns the log end offset. It waits until the log is recovered, because the status has a lower offset before that.
 func (f *follower) logEnd() (int64, error) {
-	var st tree.PartitionStatus
+	var st struct {
+		LogEndOffset int64 `json:"logEndOffset"`
+	}
 	_, err := f.logStart() // this waits
 	err = cmp.Or(err, tree.ReadJSON(f.path(tree.StatusFile), &st))
 	return st.LogEndOffset, err

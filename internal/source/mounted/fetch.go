@@ -28,6 +28,9 @@ type fetchWatcher struct {
 
 // Logs implements source.Watcher.
 func (w *fetchWatcher) Logs(context.Context) (all []source.State, _ error) {
+	if err := w.m.checkVersion(); err != nil {
+		return nil, err
+	}
 	dir := w.m.path(tree.TopicsDir)
 	if _, err := os.Stat(dir); err != nil { // it was unmounted, which must not look as if all topics were deleted
 		return nil, fmt.Errorf("%s is no longer mounted: %w", w.m.point, err)
@@ -80,15 +83,12 @@ func (f fetcher) OffsetForTime(ctx context.Context, ms int64) (int64, error) {
 }
 
 // Fetch implements fetched.Fetcher. The mount chooses the size, unless that is one batch.
-func (f fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (header tree.FetchHeader, batches fetched.Batches, _ error) {
+func (f fetcher) Fetch(_ context.Context, offset int64, maxBytes int) (header tree.FetchHeader, batches fetched.Batches, _ error) {
 	name := tree.FetchFile
 	if maxBytes == source.OneBatch {
 		name = tree.FetchOneFile
 	}
 	file, err := tree.OpenFile(f.dir.path(name), os.O_RDONLY)
-	if isGone(err) && name == tree.FetchOneFile { // an older release may run the mount
-		return f.Fetch(ctx, offset, 1)
-	}
 	if err != nil {
 		return header, batches, fetchError(err)
 	}

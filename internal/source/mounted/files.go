@@ -46,6 +46,9 @@ func (m *Mount) change(change func(path string) error, elem ...string) error {
 	if m.opts.ReadOnly || !m.status.Writable {
 		return fmt.Errorf("%s: %w", m.name, partition.ErrReadOnly)
 	}
+	if err := m.checkVersion(); err != nil {
+		return err
+	}
 	return change(m.path(elem...))
 }
 

@@ -49,7 +49,8 @@ func (m *Mount) Group(_ context.Context, group string) (map[naming.TopicPartitio
 	if err != nil {
 		return nil, err
 	}
-	offsets, err := m.readOffsets(dir)
+	var offsets map[string]int64
+	err = tree.ReadJSON(m.path(dir, tree.OffsetsFile), &offsets)
 	if errors.Is(err, syscall.ENOTSUP) {
 		return nil, fmt.Errorf("%q: %w: %w: for a share group, use kafka-share-groups.sh", group, groups.ErrUnknownGroup, groups.ErrNotConsumerGroup)
 	}
@@ -73,27 +74,6 @@ func (m *Mount) Group(_ context.Context, group string) (map[naming.TopicPartitio
 	return all, nil
 }
 
-// readOffsets returns the offsets in a group's directory, by the names of the partitions.
-func (m *Mount) readOffsets(dir string) (map[string]int64, error) {
-	offsets := map[string]int64{}
-	err := tree.ReadJSON(m.path(dir, tree.OffsetsFile), &offsets)
-	if !errors.Is(err, os.ErrNotExist) {
-		return offsets, err
-	}
-	names, err := readNames(m.path(dir)) // the mount may have been running since before an upgrade
-	for _, name := range names {
-		offset, err := tree.ReadNumber(m.path(dir, name, offsetFile))
-		if errors.Is(err, os.ErrNotExist) || name == tree.StatusFile {
-			continue // nothing is committed there
-		}
-		if err != nil {
-			return nil, err
-		}
-		offsets[name] = offset
-	}
-	return offsets, err
-}
-
 // Members implements source.GroupAdmin.
 func (m *Mount) Members(context.Context, string) (map[naming.TopicPartition]source.Member, error) {
 	if m.isCluster() || m.status.Listen != nil {
@@ -112,9 +92,6 @@ func (m *Mount) GroupExpires(_ context.Context, group string) (expires bool, _ e
 		return false, nil // the first commit says why the mount can't have this group
 	}
 	err = tree.ReadJSON(m.path(dir, tree.ExpiresFile), &expires)
-	if errors.Is(err, os.ErrNotExist) {
-		return false, fmt.Errorf("%s has been mounted since before an upgrade: mount it again", m.name)
-	}
 	return expires, err
 }
 
@@ -128,7 +105,7 @@ func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[namin
 	for some := range slices.Chunk(source.SortedPartitions(offsets), atOnce) {
 		err := m.commitTogether(group, dir, some, offsets)
 		if errors.Is(err, logstore.ErrUnknownTopic) {
-			err = m.commitEach(dir, some, offsets)
+			return m.explainMissing(err, dir, some)
 		}
 		if err != nil {
 			return err
@@ -153,19 +130,18 @@ func (m *Mount) commitTogether(group, dir string, some []naming.TopicPartition, 
 	return m.writeWithReason(strconv.Quote(group), string(line)+"\n", 0, filepath.Join(dir, tree.CommitFile), own)
 }
 
-// commitEach names a partition that is missing. It also works in a mount that has been running since before an upgrade.
-func (m *Mount) commitEach(dir string, some []naming.TopicPartition, offsets map[naming.TopicPartition]int64) error {
+// explainMissing names what a commit has missed: the directory of the group, or a partition. Both have the same errno.
+func (m *Mount) explainMissing(cause error, dir string, some []naming.TopicPartition) error {
 	if _, err := os.Stat(m.path(dir)); errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("%s has no directory %s, and can't create it: use another group, or give the mount's source: %w",
 			m.name, dir, groups.ErrInvalidGroup)
 	}
 	for _, tp := range some {
-		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
-		if err != nil {
-			return translate(err, tp.String(), meanings{syscall.EINVAL: partition.ErrOffsetOutOfRange})
+		if _, err := os.Stat(m.path(tp.String())); err != nil {
+			return translate(err, tp.String(), nil)
 		}
 	}
-	return nil
+	return fmt.Errorf("commit the offsets of %w", cause)
 }
 
 // DeleteOffsets implements source.GroupAdmin.

@@ -1,13 +1,14 @@
 // Package mounted is the source for a mount. It uses only the files of the mount, so it needs no access to the log
-// directories or the cluster behind them. No other package opens these files.
+// directories or the cluster behind them. Only klogfs follow opens these files without this package.
 //
-//	mounted.go   recognizing and opening a mount, and what it tells about itself
-//	files.go     reading and writing files, and what their errnos mean
-//	topics.go    topics; log.go: partitions; groups.go: consumer groups
-//	raw.go       the batches of log directories; fetch.go: those of a cluster
-//	destination.go  a topic to produce to; batch_file.go: one of its partitions
-//	quotas.go    the quotas that slow down the mount of a cluster
-//	follow.go    follows a partition while mounts come and go
+//	mounted.go           recognizing and opening a mount, and what it tells about itself
+//	version.go           refusing the mount of another version of klogfs
+//	files.go             reading and writing files, and what their errnos mean
+//	topics.go            topics; log.go: partitions; groups.go: consumer groups
+//	raw.go               the batches of log directories; fetch.go: those of a cluster
+//	destination.go       a topic to produce to
+//	partition_writer.go  one of its partitions
+//	quotas.go            the quotas that slow down the mount of a cluster
 //
 // A Mount keeps no file open, unless it is watched or produced to. So the store can be unmounted and mounted again.
 package mounted
@@ -58,13 +59,20 @@ var (
 	_ schema.OriginFinder = (*Mount)(nil)
 )
 
-// Open opens the mount with a path.
-func Open(name string, opts source.Options) (*Mount, error) {
+func newMount(name string, opts source.Options) (*Mount, error) {
 	point, err := filepath.Abs(name) // this stays valid when the mount is restarted
 	if err != nil {
 		return nil, err
 	}
-	m := &Mount{name: name, point: point, opts: opts}
+	return &Mount{name: name, point: point, opts: opts}, nil
+}
+
+// Open opens the mount with a path. It refuses a mount that doesn't have tree.Version.
+func Open(name string, opts source.Options) (*Mount, error) {
+	m, err := newMount(name, opts)
+	if err != nil {
+		return nil, err
+	}
 	if m.status, err = m.Status(); err != nil {
 		return nil, err
 	}
@@ -94,7 +102,14 @@ func Open(name string, opts source.Options) (*Mount, error) {
 }
 
 // Status returns the state of the mount as it is now.
-func (m *Mount) Status() (st tree.Status, _ error) {
+func (m *Mount) Status() (tree.Status, error) {
+	if err := m.checkVersion(); err != nil {
+		return tree.Status{}, err
+	}
+	return m.readStatus()
+}
+
+func (m *Mount) readStatus() (st tree.Status, _ error) {
 	switch err := tree.ReadJSON(m.path(tree.StatusFile), &st); {
 	case tree.HasEnded(err):
 		return st, fmt.Errorf("the process of the mount %s has ended: mount it again, or give its log directory", m.name)
@@ -146,6 +161,9 @@ func (m *Mount) Close() (err error) {
 
 // Sample implements source.Sampler.
 func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
+	if err := m.checkVersion(); err != nil {
+		return nil, err
+	}
 	var s activity.Sample
 	switch err := tree.ReadJSON(m.path(tree.SampleFile), &s); {
 	case errors.Is(err, os.ErrNotExist):
@@ -193,6 +211,11 @@ func (m *Mount) FindSubject(_ context.Context, subject string, tp naming.TopicPa
 		err = errors.New(found.Error)
 	}
 	return found, err
+}
+
+// ReadSetAside parses tree.SetAsideFile, which only the mount of a bucket has.
+func (m *Mount) ReadSetAside(entries any) error {
+	return tree.ReadJSON(m.path(tree.SetAsideFile), entries)
 }
 
 // RunPass implements source.Keeper.

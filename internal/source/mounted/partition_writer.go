@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 
@@ -41,12 +40,9 @@ func (f *partitionWriter) path(name string) string { return filepath.Join(f.tp.S
 
 // check returns an error if this user can't write the file.
 func (f *partitionWriter) check() error {
-	m := f.to.m
-	switch err := unix.Access(m.path(f.path(tree.BatchFile)), unix.W_OK); {
-	case errors.Is(err, os.ErrNotExist):
-		return fmt.Errorf("%s has no file %s, because an older klogfs has mounted it: mount it again, or give the cluster's address", m.name, f.path(tree.BatchFile))
-	case err != nil:
-		return &os.PathError{Op: "write", Path: m.path(f.path(tree.BatchFile)), Err: err}
+	path := f.to.m.path(f.path(tree.BatchFile))
+	if err := unix.Access(path, unix.W_OK); err != nil {
+		return translate(&os.PathError{Op: "write", Path: path, Err: err}, f.tp.String(), nil)
 	}
 	return nil
 }
@@ -83,7 +79,7 @@ func (f *partitionWriter) open(name string) (file *os.File, err error) {
 	}
 	if f.to.isForced {
 		if _, err := system.Ask(file, tree.SkipChecks, []byte{0}); err != nil {
-			return nil, errors.Join(fmt.Errorf("pass --force on to %s: %w; mount it again", m.name, err), file.Close())
+			return nil, errors.Join(fmt.Errorf("pass --force on to %s: %w", m.name, err), file.Close())
 		}
 	}
 	m.mu.Lock()
@@ -135,13 +131,9 @@ func (f *partitionWriter) StoreBatches(ctx context.Context, data []byte, batches
 	return done, nil
 }
 
-// refusals are the errnos with which a mount has certainly not stored a batch.
-var refusals = []syscall.Errno{syscall.EINVAL, syscall.EMSGSIZE, syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.ESTALE, syscall.ENOSPC}
-
 // explain returns the mount's reason for the error of a write. It wraps produce.ErrUnconfirmed if more batches may be stored.
 func (f *partitionWriter) explain(cause error, file *os.File) error {
 	failure, err := askFailure(file)
-	errno, _ := errors.AsType[syscall.Errno](cause)
 	switch {
 	case tree.HasEnded(cause):
 		return fmt.Errorf("the process of the mount %s has ended; %w", f.to.m.name, produce.ErrUnconfirmed)
@@ -149,8 +141,6 @@ func (f *partitionWriter) explain(cause error, file *os.File) error {
 		return &refusal{failure.Reason, errors.Join(cause, produce.ErrUnconfirmed)}
 	case err == nil && failure.Reason != "":
 		return &refusal{failure.Reason, cause}
-	case slices.Contains(refusals, errno): // the mount has been running since before an upgrade
-		return cause
 	}
 	return fmt.Errorf("%w; %w", cause, produce.ErrUnconfirmed)
 }

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 
-	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -92,39 +91,19 @@ func (m *Mount) validate(check func(map[string]string) error, settings map[strin
 }
 
 // CreateTopic implements source.TopicAdmin.
-func (m *Mount) CreateTopic(ctx context.Context, name string, partitions int32, settings map[string]string) error {
+func (m *Mount) CreateTopic(_ context.Context, name string, partitions int32, settings map[string]string) error {
 	if err := cmp.Or(layout.ValidateNewTopic(name), m.validate(config.ValidateTopic, settings)); err != nil {
 		return err
 	}
-	if m.takes("create") {
-		return m.request(name, tree.TopicRequest{Create: name, Partitions: partitions, Config: settings})
-	}
-	err := m.addPartitions(name, 0, partitions)
-	if partitions == 0 {
-		err = translate(m.change(mkdir, tree.TopicsDir, name), name, nil)
-	}
-	if err == nil && len(settings) > 0 {
-		err = m.Configure(ctx, name, settings)
-	}
-	return err
+	return m.request(name, tree.TopicRequest{Create: name, Partitions: partitions, Config: settings})
 }
 
 // GrowTopic implements source.TopicAdmin.
 func (m *Mount) GrowTopic(ctx context.Context, name string, partitions int32) error {
-	t, err := m.Topic(ctx, name)
-	if err != nil {
+	if _, err := m.Topic(ctx, name); err != nil {
 		return err
 	}
-	if m.takes("grow") {
-		return m.request(name, tree.TopicRequest{Grow: name, Partitions: partitions})
-	}
-	return m.addPartitions(name, int32(len(t.Partitions)), partitions)
-}
-
-// takes reports whether the mount takes a kind of request. It may have been running since before an upgrade.
-func (m *Mount) takes(request string) bool {
-	text, err := tree.ReadFile(m.path(tree.RequestFile))
-	return !errors.Is(err, os.ErrNotExist) && slices.Contains(strings.Fields(cmp.Or(string(text), "create grow")), request)
+	return m.request(name, tree.TopicRequest{Grow: name, Partitions: partitions})
 }
 
 func (m *Mount) request(topic string, r tree.TopicRequest) error {
@@ -134,18 +113,6 @@ func (m *Mount) request(topic string, r tree.TopicRequest) error {
 	}
 	return m.writeWithReason(topic, string(line)+"\n", os.O_APPEND, tree.RequestFile, configMeanings)
 }
-
-// addPartitions is for a mount that takes no requests. If it is interrupted, it leaves only some of them.
-func (m *Mount) addPartitions(topic string, has, count int32) error {
-	for n := has; n < count; n++ {
-		if err := m.change(mkdir, naming.TopicPartition{Topic: topic, Partition: n}.String()); err != nil {
-			return translate(err, topic, nil)
-		}
-	}
-	return nil
-}
-
-func mkdir(path string) error { return os.Mkdir(path, 0o755) }
 
 // Configure implements source.ConfigStore.
 func (m *Mount) Configure(_ context.Context, name string, changes map[string]string) error {
@@ -161,7 +128,7 @@ func (m *Mount) Configure(_ context.Context, name string, changes map[string]str
 
 // CheckConfig implements source.ConfigStore.
 func (m *Mount) CheckConfig(_ context.Context, name string, changes map[string]string) error {
-	if err := cmp.Or(layout.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil || !m.takes("check") {
+	if err := cmp.Or(layout.ValidateTopic(name), m.validate(config.ValidateTopicChanges, changes)); err != nil {
 		return err
 	}
 	return m.request(name, tree.TopicRequest{Check: name, Config: changes})

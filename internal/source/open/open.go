@@ -37,6 +37,11 @@ func Source(ctx context.Context, from Address, opts source.Options) (source.Sour
 	case from.Mount != "":
 		return orNil(mounted.Open(from.Mount, opts))
 	case slices.ContainsFunc(from.LogDirs, mounted.IsFUSE):
+		for _, dir := range from.LogDirs {
+			if err := mounted.CheckRaw(dir); err != nil {
+				return nil, err
+			}
+		}
 		opts.HasWriter = mounted.HasWriter
 		if opts.Follow {
 			opts.Disk = mounted.RawDisk{}

@@ -1,5 +1,5 @@
 // Package tree has the names and the formats of those files of a mount that commands use. Package fs serves them, and
-// package mounted uses them.
+// package mounted uses them. A change needs a new Version.
 package tree
 
 // Entries of the root.
@@ -15,7 +15,7 @@ const (
 	// SizesFile measures all views when it is read. It isn't listed, because programs that read a whole tree would wait
 	// for it. It can be read on every mount, also if nothing can be written there.
 	SizesFile = "sizes"
-	// RequestFile takes a TopicRequest in each line. It isn't listed. Its content is TopicRequests.
+	// RequestFile takes a TopicRequest in each line. It isn't listed.
 	RequestFile = "topic-request"
 
 	RawDir    = "raw"
@@ -37,6 +37,7 @@ const (
 	LinesFile = "write"
 	BatchFile = "write.batch"
 	// StableEndFile has the last stable offset. It exists only if the partition's views may go on behind an open transaction.
+	// klogfs follow reads it in mounts of any Version, so it must not change.
 	StableEndFile = "last-stable-offset"
 	// NewestFile has a list of activity.Records.
 	NewestFile = "newest.json"
@@ -59,9 +60,6 @@ type TopicRequest struct {
 	Partitions int32             `json:"partitions"`
 	Config     map[string]string `json:"config,omitempty"`
 }
-
-// TopicRequests lists the requests that a mount takes. It may have been running since before an upgrade.
-const TopicRequests = "create grow check\n"
 
 // Passes describes what a store does from time to time, and at once if its name is written to ControlFile.
 const Passes = "clean\tapply retention now\ncompact\tclean the logs of compacted topics\n"

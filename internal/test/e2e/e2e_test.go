@@ -27,6 +27,7 @@ import (
 	"klogfs/fs"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/cli"
+	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/foldfs"
 	"klogfs/internal/test/powercut"
@@ -42,12 +43,24 @@ func TestMain(m *testing.M) {
 
 func runKlogfs() {
 	execPortable()
+	actAsOtherRelease()
 	var stderr bugDetector
 	code := cli.Run(os.Args, os.Stdout, &stderr)
 	if stderr.seen.Load() {
 		code = exitBug
 	}
 	os.Exit(code)
+}
+
+// actAsOtherRelease gives a mount the version in OTHER_VERSION, which may be "none".
+func actAsOtherRelease() {
+	switch version := os.Getenv("OTHER_VERSION"); version {
+	case "":
+	case "none":
+		tree.VersionLink = ".elsewhere"
+	default:
+		tree.Version = version
+	}
 }
 
 // usualUmask runs the tests with the umask 022, because some of them compare file modes.
