@@ -45,9 +45,9 @@ func (m *Mount) versionError(which string) error {
 
 // CheckRaw returns an error if a log directory is raw/ of a mount with another version.
 func CheckRaw(dir string) error {
-	dir, err := disk.Resolve(dir)
-	if err != nil || filepath.Base(dir) != tree.RawDir {
-		return nil //nolint:nilerr // opening the directory reports that error
+	dir, _ = disk.Resolve(dir) // opening the directory reports that error
+	if filepath.Base(dir) != tree.RawDir {
+		return nil
 	}
 	point := filepath.Dir(dir)
 	m := &Mount{name: point, point: point}
