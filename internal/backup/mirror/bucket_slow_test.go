@@ -28,12 +28,10 @@ func delayReads(delay *atomic.Int64) requestHook {
 
 // empties reports whether all changes within a gate end while the caller waits. A fetcher may be within it by chance, but
 // a change that waits for the caller stays. The simulated clock would stand still, so it counts attempts instead.
-func empties(g *gate) bool {
+func empties(g gate) bool {
 	for range 20_000_000 {
-		g.mu.Lock()
-		inside := g.inside
-		g.mu.Unlock()
-		if inside == 0 {
+		if g.inside.TryAcquire(wholeGate) {
+			g.open()
 			return true
 		}
 		runtime.Gosched()

@@ -85,9 +85,9 @@ type Mirror struct {
 	limit   byterate.Limit
 	started time.Time
 	poller  *poller
-	// bucket and gate are nil for a mirror in a directory.
+	// bucket is nil for a mirror in a directory. Then nothing closes the gate.
 	bucket  *committer
-	gate    *gate
+	gate    gate
 	refills refills
 	// unknownSince has the time of the first commit for each committedTo that had no replica.
 	unknownSince sync.Map
@@ -134,14 +134,13 @@ type Mirror struct {
 func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 	m := &Mirror{
 		cluster: &identified{Cluster: c, store: store, log: opts.notices()}, store: store, opts: opts, limit: byterate.New(opts.Rate), started: time.Now(),
-		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
+		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}), gate: newGate(),
 	}
 	m.poller = newPoller(m)
 	m.incomplete = newIncompleteTopics(store)
 	last := m.lastStatus()
 	m.upToDate.resume(last)
 	if opts.Bucket != nil {
-		m.gate = newGate()
 		m.bucket = newCommitter(m, opts.Bucket, last)
 		m.bucket.observe()
 	}
