@@ -10,7 +10,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/base/csvtext"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source/reset"
@@ -34,22 +33,22 @@ func readPlan(c *cli.Context, p *reset.Plan, groups []string) error {
 	}
 	others := 0
 	for _, row := range rows {
-		if isBlankOrHeader(row.Texts()) {
+		if isBlankOrHeader(row.fields) {
 			continue
 		}
-		r, err := parsePlanRow(row.Fields, groups)
+		r, err := parsePlanRow(row.fields, groups)
 		if err != nil {
-			return usage("%s: line %d%v", name, row.Line, err)
+			return usage("%s: line %d%v", name, row.line, err)
 		}
 		if !selected[r.group] {
 			others++
 			continue
 		}
 		if _, err := p.Source.Topic(c.Context, r.tp.Topic); err != nil {
-			return fmt.Errorf("%s: line %d: %w", name, row.Line, explainTopic(c, p.Source, r.tp.Topic, err))
+			return fmt.Errorf("%s: line %d: %w", name, row.line, explainTopic(c, p.Source, r.tp.Topic, err))
 		}
 		if err := p.AddOffset(c.Context, r.group, r.tp, r.offset); err != nil {
-			return fmt.Errorf("%s: line %d: %w", name, row.Line, err)
+			return fmt.Errorf("%s: line %d: %w", name, row.line, err)
 		}
 	}
 	if len(p.Offsets) == 0 || others > 0 {
@@ -59,7 +58,7 @@ func readPlan(c *cli.Context, p *reset.Plan, groups []string) error {
 	return nil
 }
 
-func readPlanRows(name string, groups []string) ([]csvtext.Row, error) {
+func readPlanRows(name string, groups []string) ([]csvRow, error) {
 	raw, err := usertext.ReadBytes(name, usertext.MaxList)
 	if err != nil {
 		return nil, err
@@ -69,9 +68,9 @@ func readPlanRows(name string, groups []string) ([]csvtext.Row, error) {
 	if err == nil && !slices.ContainsFunc(groups, func(group string) bool { return strings.Contains(group, "\x00") }) {
 		_, err = usertext.Clean(text)
 	}
-	var rows []csvtext.Row
+	var rows []csvRow
 	if err == nil {
-		rows, err = csvtext.Parse(string(text))
+		rows, err = parseCSV(string(text))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
@@ -91,10 +90,10 @@ type planRow struct {
 }
 
 // parsePlanRow parses a row. Its errors go on after the number of the line.
-func parsePlanRow(row []csvtext.Field, groups []string) (r planRow, err error) {
+func parsePlanRow(row []string, groups []string) (r planRow, err error) {
 	switch {
 	case len(row) == 4:
-		r.group = row[0].Text
+		r.group = row[0]
 		row = row[1:]
 	case len(row) != 3:
 		return r, errors.New(" is not [group,]topic,partition,offset: remove other lines, and separate the fields with commas, " +
@@ -104,16 +103,14 @@ func parsePlanRow(row []csvtext.Field, groups []string) (r planRow, err error) {
 	case len(groups) == 1:
 		r.group = groups[0]
 	}
-	number, err1 := strconv.ParseInt(strings.TrimSpace(row[1].Text), 10, 32)
-	offset, err2 := strconv.ParseInt(strings.TrimSpace(row[2].Text), 10, 64)
+	number, err1 := strconv.ParseInt(strings.TrimSpace(row[1]), 10, 32)
+	offset, err2 := strconv.ParseInt(strings.TrimSpace(row[2]), 10, 64)
 	if err1 != nil || err2 != nil {
-		return r, fmt.Errorf(": partition and offset must be numbers in plain digits, not %.40q and %.40q", row[1].Text, row[2].Text)
+		return r, fmt.Errorf(": partition and offset must be numbers in plain digits, not %.40q and %.40q", row[1], row[2])
 	}
-	r.tp = naming.TopicPartition{Topic: row[0].Text, Partition: int32(number)}
+	topic := strings.TrimSpace(row[0]) // people write spaces after commas, and no topic has any
+	r.tp = naming.TopicPartition{Topic: topic, Partition: int32(number)}
 	r.offset = offset
-	if !row[0].Quoted { // people write spaces after commas, and no topic has any
-		r.tp.Topic = strings.TrimSpace(r.tp.Topic)
-	}
 	if err := layout.ValidateTopic(r.tp.Topic); err != nil {
 		return r, fmt.Errorf(": %w", err)
 	}
@@ -125,11 +122,11 @@ func exportPlan(c *cli.Context, rows []newOffset, withGroups bool) error {
 	w := bufio.NewWriter(c.App.Writer)
 	warned := map[string]bool{}
 	field := func(kind, name string) string {
-		if csvtext.IsFormula(name) && !warned[name] {
+		if isFormula(name) && !warned[name] {
 			warned[name] = true
 			warn(c, "a spreadsheet would run the name of the %s %q as a formula: import the columns as text", kind, name)
 		}
-		return csvtext.Quote(shown(c.App.Writer, name))
+		return quoteCSV(shown(c.App.Writer, name))
 	}
 	for _, r := range rows {
 		if withGroups {
