@@ -21,7 +21,6 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
 	"klogfs/internal/base/system"
-	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
@@ -314,14 +313,15 @@ func topicSelection(c *cli.Context) (status.Selection, error) {
 
 // retryIfFull calls run again as long as a full disk makes it fail.
 func retryIfFull(ctx context.Context, log *slog.Logger, run func() error) error {
-	for pause := time.Second; ; pause = min(2*pause, 10*time.Second) {
+	pauses := cluster.Backoff{First: time.Second, Most: 10 * time.Second}
+	for {
 		err := run()
 		if !partition.IsFull(err) || ctx.Err() != nil {
 			return err
 		}
 		log.Warn(mirror.ErrFull.Error())
 		daemon.NotifyReady(log) // systemctl start must not wait for space
-		if err := timelimit.Sleep(ctx, pause); err != nil {
+		if err := pauses.Wait(ctx); err != nil {
 			return err
 		}
 	}
