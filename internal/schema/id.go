@@ -2,10 +2,9 @@ package schema
 
 import (
 	"encoding/binary"
-	"encoding/hex"
-	"fmt"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"klogfs/batch"
 )
@@ -22,8 +21,8 @@ const globalPrefix = "global-"
 
 // String returns the number, or the GUID in the usual form of a UUID.
 func (id ID) String() string {
-	if g := id.GUID; id.Number == 0 {
-		return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
+	if id.Number == 0 {
+		return uuid.UUID(id.GUID).String()
 	} else if id.Global {
 		return globalPrefix + strconv.Itoa(int(id.Number))
 	}
@@ -35,8 +34,8 @@ func ParseID(s string) (id ID, ok bool) {
 	number, global := strings.CutPrefix(s, globalPrefix)
 	if n, err := strconv.ParseInt(number, 10, 32); err == nil && n > 0 {
 		id.Number, id.Global = int32(n), global
-	} else if guid, err := hex.DecodeString(strings.ReplaceAll(s, "-", "")); err == nil {
-		copy(id.GUID[:], guid)
+	} else if guid, err := uuid.Parse(s); err == nil {
+		id.GUID = guid
 	}
 	return id, id != ID{} && id.String() == s
 }

@@ -2,11 +2,11 @@ package avro
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/schema/value"
@@ -59,17 +59,12 @@ func appendOwnBytes(dst []byte, n *node, v *value.Value) ([]byte, error) {
 }
 
 func appendUUID(dst []byte, n *node, v *value.Value) ([]byte, error) {
-	t := v.Text
-	if v.Kind != value.String || len(t) != 36 || t[8] != '-' || t[13] != '-' || t[18] != '-' || t[23] != '-' {
+	const usualSize = 36 // package uuid also takes other forms
+	var id uuid.UUID
+	if v.Kind != value.String || len(v.Text) != usualSize || id.UnmarshalText(v.Text) != nil {
 		return dst, v.Expected(describe(n))
 	}
-	for _, group := range [...][]byte{t[:8], t[9:13], t[14:18], t[19:23], t[24:]} {
-		var err error
-		if dst, err = hex.AppendDecode(dst, group); err != nil {
-			return dst, v.Expected(describe(n))
-		}
-	}
-	return dst, nil
+	return append(dst, id[:]...), nil
 }
 
 // durationPattern matches a duration of ISO 8601. Its last group is the fraction of a second.

@@ -2,9 +2,9 @@ package avro
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"math"
+	"uuid"
 
 	"github.com/twmb/avro"
 
@@ -74,10 +74,7 @@ func writeBytes(w *schema.Writer, n *node, b []byte) error {
 		return writeBigDecimal(w, b)
 	case formUUID:
 		w.Raw(`"`)
-		for i, group := range [...][]byte{b[:4], b[4:6], b[6:8], b[8:10], b[10:]} {
-			w.Raw("-"[:min(i, 1)])
-			w.B = hex.AppendEncode(w.B, group)
-		}
+		w.B, _ = uuid.UUID(b).AppendText(w.B) // it never fails
 		w.Raw(`"`)
 	case formDuration:
 		w.Mark()
