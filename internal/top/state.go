@@ -3,7 +3,6 @@ package top
 import (
 	"fmt"
 
-	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/status"
 )
@@ -85,9 +84,9 @@ func storeProblems(s *activity.Sample) (all []string) {
 			all = append(all, status.StoppedText(s.Mirror))
 		}
 		all = append(all, s.Mirror.Problems...)
-		all = append(all, quota.Messages(s.Mirror.Quotas)...)
+		all = append(all, s.Mirror.Quotas.Messages()...)
 	}
-	all = append(all, quota.Messages(s.Quotas)...)
+	all = append(all, s.Quotas.Messages()...)
 	return append(all, s.Problems...)
 }
 

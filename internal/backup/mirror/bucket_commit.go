@@ -15,7 +15,6 @@ import (
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/bucket/spool"
-	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -240,7 +239,7 @@ func (c *committer) snapshot(running, strict bool) (snapshot *spool.Snapshot, _ 
 	s.Finished = !running && m.opts.Once && m.hasCaughtUp()
 	s.Bucket = c.spoolStatus(s.Updated)
 	if !running {
-		quota.End(s.Quotas)
+		s.Quotas.End()
 	}
 	if err := c.noteAhead(append(soon, overdue...)); err != nil {
 		s.GroupsMayBeAhead = true

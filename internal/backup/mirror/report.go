@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -306,7 +305,7 @@ func (m *Mirror) writeStatus(running bool) error {
 	s.Running = running
 	s.Finished = !running && m.opts.Once && m.hasCaughtUp()
 	if !running {
-		quota.End(s.Quotas)
+		s.Quotas.End()
 	}
 	return errors.Join(noting, writeJSON(m.store, layout.MirrorStatusFile, s))
 }

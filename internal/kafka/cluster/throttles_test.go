@@ -60,7 +60,7 @@ func TestQuotaBeforeOnQuota(t *testing.T) {
 		var got quota.List
 		c.OnQuota(func(s quota.Status) { got = append(got, s) })
 		want := "a quota slows klogfs down: request_percentage at broker b:1: raise request_percentage for the user, or for client.id klogfs"
-		if !slices.Equal(quota.Messages(got), []string{want}) {
+		if !slices.Equal(got.Messages(), []string{want}) {
 			t.Errorf("got %v, want %s", got, want)
 		}
 	})

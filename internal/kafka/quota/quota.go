@@ -47,8 +47,8 @@ func LogTo(log *slog.Logger) func(Status) {
 // List has a Status for each quota and broker.
 type List []Status
 
-// Changes returns the quotas that have begun to apply between two lists, or have ended.
-func Changes(earlier, l List) List {
+// ChangesSince returns the quotas that have begun to apply since an earlier list, or have ended.
+func (l List) ChangesSince(earlier List) List {
 	var changes List
 	for _, s := range l {
 		if s.Applies && !earlier.applies(s) {
@@ -70,7 +70,7 @@ func (l List) applies(s Status) bool {
 }
 
 // Messages describes the quotas that apply.
-func Messages(l List) []string {
+func (l List) Messages() []string {
 	var messages []string
 	for _, s := range l {
 		if s.Applies {
@@ -81,7 +81,7 @@ func Messages(l List) []string {
 }
 
 // End marks all quotas as ended, for a client that has stopped.
-func End(l List) {
+func (l List) End() {
 	for i := range l {
 		l[i].Applies = false
 	}
@@ -91,7 +91,7 @@ func End(l List) {
 var Names = [...]string{"request_percentage", "controller_mutation_rate", "consumer_byte_rate", "producer_byte_rate"}
 
 // Collect sends the time waited for each quota as the metric with a name.
-func Collect(to metric.To, name string, l List) {
+func (l List) Collect(to metric.To, name string) {
 	const help = "Time for which a quota has held back requests, summed over the brokers."
 	waited := map[string]float64{}
 	for _, quota := range Names { // a counter that appears with its first wait would hide that wait from rate()

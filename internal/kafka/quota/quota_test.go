@@ -13,7 +13,7 @@ func TestChanges(t *testing.T) {
 	earlier := List{at("lasts", true, 1), at("ends", true, 1), at("vanishes", true, 1), at("returns", false, 1)}
 	now := List{at("lasts", true, 2), at("ends", false, 1), at("returns", true, 2), at("begins", true, 1), at("brief", false, 0.01)}
 	want := List{at("returns", true, 2), at("begins", true, 1), at("ends", false, 1), at("vanishes", false, 1)}
-	got := Changes(earlier, now)
+	got := now.ChangesSince(earlier)
 	if !slices.Equal(got, want) {
 		t.Errorf("got %#v, want %#v", got, want)
 	}

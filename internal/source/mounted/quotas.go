@@ -19,7 +19,7 @@ func (m *Mount) watchQuotas(ctx context.Context) {
 		if err != nil || st.Cluster == nil || ctx.Err() != nil {
 			continue // if the mount is gone, the command's own reads and writes say so
 		}
-		for _, changed := range quota.Changes(known, st.Cluster.Quotas) {
+		for _, changed := range st.Cluster.Quotas.ChangesSince(known) {
 			m.opts.OnQuota(changed)
 		}
 		known = st.Cluster.Quotas

@@ -10,7 +10,6 @@ import (
 
 	"klogfs/internal/base/metric"
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
@@ -43,7 +42,7 @@ func (s *Store) collect(to metric.To) {
 	to.Counter("klogfs_cluster_fetched_bytes_total", "Bytes of record batches fetched from the cluster.", st.FetchedBytes)
 	to.Counter("klogfs_cluster_produced_batches_total", "Record batches that the cluster has acknowledged.", st.ProducedBatches)
 	to.Gauge("klogfs_cluster_cache_bytes", "Size of the cache of fetched batches on disk.", st.CacheBytes)
-	quota.Collect(to, "klogfs_cluster_quota_wait_seconds_total", st.Quotas)
+	st.Quotas.Collect(to, "klogfs_cluster_quota_wait_seconds_total")
 }
 
 func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {

@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"klogfs/internal/base/metric"
-	"klogfs/internal/kafka/quota"
 	"klogfs/logstore/layout"
 )
 
@@ -27,7 +26,7 @@ func (s *Status) Collect(to metric.To) {
 	to.Counter("klogfs_mirror_missed_offsets_total", "Offsets that the cluster deleted before they were copied.", s.MissedOffsets)
 	to.Counter("klogfs_mirror_truncated_offsets_total", "Copied offsets that the cluster has lost.", s.TruncatedOffsets)
 	to.Counter("klogfs_mirror_set_aside_offsets_total", "Offsets that the cluster deleted early, and that were set aside.", s.SetAsideOffsets)
-	quota.Collect(to, "klogfs_mirror_quota_wait_seconds_total", s.Quotas)
+	s.Quotas.Collect(to, "klogfs_mirror_quota_wait_seconds_total")
 	if s.Bucket != nil {
 		s.Bucket.collect(to)
 	}

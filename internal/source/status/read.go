@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/kafka/quota"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -50,7 +49,7 @@ func Read(d disk.FS, dir string) (*Status, error) {
 func (s *Status) markStopped(silence time.Duration) {
 	s.Running = false
 	s.CaughtUp = false
-	quota.End(s.Quotas)
+	s.Quotas.End()
 	s.Seconds = Seconds(s.Duration() + silence)
 	for name, p := range s.Partitions {
 		p.Seconds = Seconds(p.Duration() + silence)
