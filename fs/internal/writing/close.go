@@ -72,13 +72,13 @@ func (h *handle) finish(ctx context.Context, due func() bool) syscall.Errno {
 
 // end answers the request RELEASE, after which nobody can write any more. It calls finish, and then forgets the handle.
 func (h *handle) end(ctx context.Context, finish func(context.Context) syscall.Errno) syscall.Errno {
-	h.release.Begin()
+	h.late.release.Begin()
 	defer func() {
 		h.expectNoRelease()
 		h.all.remove(h)
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		_ = h.Hold(0) // only growth is refused
+		_ = h.memory.Hold(0) // only growth is refused
 	}()
 	return finish(context.WithoutCancel(ctx)) // an unmount cancels all requests
 }

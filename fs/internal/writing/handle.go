@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 
@@ -35,36 +34,60 @@ type Handle interface {
 }
 
 // handle is what all kinds of Handle have in common. It is the produce.Host of its writer.
+//
+// Each request that uses the writer takes mu: a write, a close that may end the record, and a value's read, truncate, fsync or lock.
+// So do an ioctl, the deletion of a key, and the unmount. A write holds mu while it waits for a cluster, but nobody holds it for a
+// sync to the disk. The holder may take Files.mu and file.storing, but never the mu of another handle.
 type handle struct {
 	// kind is the Handle that embeds this one.
 	kind Handle
+	opening
+	progress
+
+	mu sync.Mutex
+	output
+
+	// These need no lock of the handle.
+	late     lateClose
+	failures failures
+}
+
+// opening is what a handle gets when its file is opened. The fields never change afterward.
+type opening struct {
 	all  *Files
 	node Node
 	file *file
 	by   *caller.File
 	// openedAt is Files.clock when the file was opened.
 	openedAt int64
-	// appends is set by O_APPEND, which make adds to a file that is open already. The kernel's offsets must then be ignored.
-	appends atomic.Bool
-	// writes is the number of writes in progress. They hold mu while they wait for a cluster.
-	writes atomic.Int32
-	// size is the size that an ordinary file would have.
-	size atomic.Int64
-	// soughtEnd is set if lseek(2) has asked for the size since the last write.
-	soughtEnd atomic.Bool
-	// idle is set if a descriptor was closed since the last write, and no record is unfinished.
-	idle atomic.Bool
-	// closedAt is nil unless the last close has left the record to Release.
-	closedAt atomic.Pointer[time.Time]
-	release  kernel.Release
-	failures failures
+}
 
-	mu sync.Mutex
-	Share
+// progress is the state of a handle that is read without mu, for two reasons. A stat, a seek, an open and a close must not wait for
+// a write that waits for a cluster. And two handles of one file read each other's state while each holds its own mu.
+type progress struct {
+	// writes counts the writes that hold mu or wait for it. A close reads it to decide whether it may wait for mu.
+	writes atomic.Int32
+	// size is the size that an ordinary file would have. It changes under mu. A stat, a seek and the closes of other handles read it.
+	size atomic.Int64
+	// idle is set if a descriptor was closed since the last write, and no record is unfinished. It changes under mu. A stat reads it,
+	// and so do the opens and closes of other handles.
+	idle atomic.Bool
+	// appends is set by O_APPEND, and the kernel's offsets must then be ignored. A write can set it under mu, because make adds that
+	// flag to a file that is open already. A stat and a seek read it.
+	appends atomic.Bool
+	// soughtEnd is set if lseek(2) has asked for the size since the last write. The seek sets it without mu, and a write reads it.
+	soughtEnd atomic.Bool
+}
+
+// output is the writer of a handle, and what decides the fate of its unfinished record. handle.mu guards it.
+type output struct {
+	// w is never replaced, so only its use needs the lock.
 	w source.Writer
+	// memory is what w keeps between requests.
+	memory Share
 	// request is the context of the last request that has used w.
 	request context.Context
-	// sync makes a record durable when a close ends it.
+	// sync makes a record durable when a close ends it. Only a value changes it, so lines reads it without the lock.
 	sync bool
 	// closeErrno is set if a close has lost the record. Until the next write, all closes fail: the first one may have been
 	// that of a child, which has only inherited the file.
@@ -82,7 +105,10 @@ type hostedWriter interface {
 var _ = []hostedWriter{(*produce.LineWriter)(nil), (*produce.ValueWriter)(nil), (*produce.BatchWriter)(nil), (*keyWriter)(nil)}
 
 func (all *Files) newHandle(ctx context.Context, n Node, flags uint32) *handle {
-	h := &handle{all: all, node: n, w: n.NewWriter(), Share: all.mount.NewShare(true), sync: flags&(syscall.O_DSYNC|syscall.O_SYNC) != 0}
+	h := &handle{
+		opening: opening{all: all, node: n},
+		output:  output{w: n.NewWriter(), memory: all.mount.NewShare(true), sync: flags&(syscall.O_DSYNC|syscall.O_SYNC) != 0},
+	}
 	h.appends.Store(flags&syscall.O_APPEND != 0)
 	guess := caller.GuessHidden
 	if _, hasLines := h.w.(*produce.LineWriter); hasLines { // a cut line would be worse than an error that only the file errors has
@@ -100,7 +126,7 @@ func setHost(w source.Writer, host produce.Host) {
 }
 
 // host returns what any writer asks of its file.
-func (h *handle) host() produce.Host { return produce.Host{Hold: h.Hold, Warn: h.Warn} }
+func (h *handle) host() produce.Host { return produce.Host{Hold: h.memory.Hold, Warn: h.Warn} }
 
 // Warn reports a line that is stored, but probably not as the user means it.
 func (h *handle) Warn(line int64, message, detail string) {

@@ -171,7 +171,7 @@ func (w *keyWriter) rebase(ctx context.Context) error {
 	}
 	appended := make([]byte, w.appended.Load())
 	w.ReadAt(appended, w.base.size)
-	if err := w.h.Hold(len(value) + len(appended)); err != nil {
+	if err := w.h.memory.Hold(len(value) + len(appended)); err != nil {
 		return err
 	}
 	w.Begin(append(value, appended...))
@@ -188,7 +188,7 @@ func (w *keyWriter) FlushContext(ctx context.Context) (err error) {
 		w.failed = err
 	}
 	if w.failed == nil {
-		w.failed = w.h.Hold(int(w.h.size.Load()))
+		w.failed = w.h.memory.Hold(int(w.h.size.Load()))
 	}
 	if w.h.appends.Load() { // later appends continue the key's newest value
 		w.restart()
@@ -221,7 +221,7 @@ func (w *keyWriter) store(ctx context.Context) error {
 
 // restart makes the file like one that was just opened without O_TRUNC.
 func (w *keyWriter) restart() {
-	_ = w.h.Hold(0) // only growth is refused
+	_ = w.h.memory.Hold(0) // only growth is refused
 	w.ValueWriter = w.log.NewValueWriter(w.key)
 	w.SetHost(w.h.host())
 	w.SetRouter(w.router)

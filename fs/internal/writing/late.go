@@ -5,21 +5,32 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"klogfs/fs/internal/kernel"
 )
+
+// lateClose is the state of a handle whose last close has left the record to Release.
+type lateClose struct {
+	// closedAt is the time of that close, or nil. It is atomic because a write clears it before taking handle.mu: the write first
+	// waits for the topic's late closes, and must not wait for its own. The unmount reads it without the lock, too.
+	closedAt atomic.Pointer[time.Time]
+	release  kernel.Release
+}
 
 // expectRelease notes that the file may have been closed for the last time, and that only Release can store its record.
 // Readers, the next writer and an unmount must not overtake that.
 func (h *handle) expectRelease() {
-	h.closedAt.Store(new(time.Now()))
-	h.all.opts.Releases.Expect(&h.release, h.node.topic())
+	h.late.closedAt.Store(new(time.Now()))
+	h.all.opts.Releases.Expect(&h.late.release, h.node.topic())
 }
 
 // expectNoRelease notes that the file was released, or is still in use.
 func (h *handle) expectNoRelease() {
-	if h.closedAt.Swap(nil) != nil {
-		h.all.opts.Releases.End(&h.release)
+	if h.late.closedAt.Swap(nil) != nil {
+		h.all.opts.Releases.End(&h.late.release)
 	}
 }
 
@@ -36,7 +47,7 @@ func (all *Files) FinishLate(aborted bool) {
 	ended := time.Now()
 	closedAt := map[*handle]time.Time{}
 	for _, h := range all.handles() {
-		if at := h.closedAt.Load(); at != nil {
+		if at := h.late.closedAt.Load(); at != nil {
 			closedAt[h] = *at
 		}
 	}
