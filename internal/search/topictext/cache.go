@@ -8,35 +8,38 @@ import (
 	"klogfs/internal/base/recycle"
 )
 
-// cacheBytes is for all texts of a mount. It holds the text between two marks for each of several readers that jump.
+// cacheBytes is for all texts of a mount. It holds the text between two checkpoints for each of several readers that jump.
 const cacheBytes = 48 << 20
 
-// A buffer has the text of a piece. Its last user recycles the memory.
-type buffer struct {
-	pos   int64
-	text  []byte
+// A piece is some whole lines of one round, in memory. Its last user recycles the memory.
+type piece struct {
+	pos  int64
+	text []byte
+	// next has the offsets after a new piece, until the index takes them.
+	next offsets
+	// users counts the cache and the readers that hold the piece.
 	users atomic.Int32
 }
 
-func (b *buffer) end() int64 { return b.pos + int64(len(b.text)) }
+func (p *piece) end() int64 { return p.pos + int64(len(p.text)) }
 
 // share adds a user.
-func (b *buffer) share() *buffer {
-	b.users.Add(1)
-	return b
+func (p *piece) share() *piece {
+	p.users.Add(1)
+	return p
 }
 
 // release removes a user. It accepts nil.
-func (b *buffer) release() {
-	if b != nil && b.users.Add(-1) == 0 {
-		recycle.Put(b.text)
+func (p *piece) release() {
+	if p != nil && p.users.Add(-1) == 0 {
+		recycle.Put(p.text)
 	}
 }
 
 // cache has the pieces that were used last. Programs such as tac jump back thousands of times, but never far.
 type cache struct {
-	mu      sync.Mutex
-	buffers lru.Cache[pieceKey, *buffer]
+	mu     sync.Mutex
+	pieces lru.Cache[pieceKey, *piece]
 }
 
 type pieceKey struct {
@@ -45,26 +48,25 @@ type pieceKey struct {
 }
 
 func newCache() *cache {
-	return &cache{buffers: lru.New(cacheBytes, func(_ pieceKey, b *buffer) { b.release() })}
+	return &cache{pieces: lru.New(cacheBytes, func(_ pieceKey, p *piece) { p.release() })}
 }
 
-// add returns a buffer with a text. The caller must release it.
-func (c *cache) add(t *Text, pos int64, text []byte) *buffer {
-	b := &buffer{pos: pos, text: text}
-	b.users.Store(2)
-	c.remove(t, pos)
+// add adds a piece that a merge has just made, and returns it. The caller must release it.
+func (c *cache) add(t *Text, p *piece) *piece {
+	p.users.Store(2)
+	c.remove(t, p.pos)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.buffers.Add(pieceKey{t, pos}, b, int64(cap(text)))
-	return b
+	c.pieces.Add(pieceKey{t, p.pos}, p, int64(cap(p.text)))
+	return p
 }
 
-// get returns the buffer of the piece at a position, or nil. The caller must release it.
-func (c *cache) get(t *Text, pos int64) *buffer {
+// get returns the piece at a position, or nil. The caller must release it.
+func (c *cache) get(t *Text, pos int64) *piece {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if b, ok := c.buffers.Get(pieceKey{t, pos}); ok {
-		return b.share()
+	if p, ok := c.pieces.Get(pieceKey{t, pos}); ok {
+		return p.share()
 	}
 	return nil
 }
@@ -73,15 +75,15 @@ func (c *cache) get(t *Text, pos int64) *buffer {
 func (c *cache) remove(t *Text, pos int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b, ok := c.buffers.Get(pieceKey{t, pos})
-	c.buffers.Remove(pieceKey{t, pos})
-	b.release()
+	p, ok := c.pieces.Get(pieceKey{t, pos})
+	c.pieces.Remove(pieceKey{t, pos})
+	p.release()
 	return ok
 }
 
 func (c *cache) removeAll(t *Text) {
 	c.mu.Lock()
-	keys := c.buffers.Keys()
+	keys := c.pieces.Keys()
 	c.mu.Unlock()
 	for _, key := range keys {
 		if key.text == t {

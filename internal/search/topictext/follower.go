@@ -15,7 +15,7 @@ import (
 // follower implements source.Follower. It reads a text that begins at the ends of the logs.
 type follower struct {
 	*Text
-	// pos is guarded by the text's turn.
+	// pos is guarded by the text's mu.
 	pos int64
 }
 
@@ -25,7 +25,7 @@ func (all *Texts) Follow(ctx context.Context, first source.Partition, f format.F
 	if err := t.open(ctx); err != nil {
 		return nil, err
 	}
-	t.index.next = mark{from: t.ends(), ends: t.ends()}
+	t.index.next = checkpoint{from: t.ends(), ends: t.ends()}
 	return &follower{Text: t}, nil
 }
 
@@ -49,7 +49,7 @@ func (f *follower) ReadText(ctx context.Context, size int) ([]byte, *view.Bytes,
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
-		if err := timelimit.Sleep(ctx, search.PauseAfter(f.seen.Load().took)); err != nil {
+		if err := timelimit.Sleep(ctx, search.PauseAfter(f.latest.Load().took)); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -62,22 +62,22 @@ func (f *follower) readNow(ctx context.Context, size int) ([]byte, error) {
 	}
 	defer f.unlock()
 	defer f.stopWhenIdle()
-	b, err := f.bufferAt(ctx, f.pos)
-	if b == nil && err == nil {
-		err = f.look(ctx, false)
+	p, err := f.pieceAt(ctx, f.pos)
+	if p == nil && err == nil {
+		err = f.refresh(ctx, false)
 		if err == nil {
-			b, err = f.bufferAt(ctx, f.pos)
+			p, err = f.pieceAt(ctx, f.pos)
 		}
 	}
-	if b == nil {
+	if p == nil {
 		f.forgetFailure(ctx)
 		f.setCurrent(nil)
 		return nil, err
 	}
-	f.setCurrent(b)
-	f.all.cache.remove(f.Text, b.pos)
-	f.index.forgetBefore(len(f.index.pieces)) // a follower never goes back
-	text := b.text[f.pos-b.pos:]
+	f.setCurrent(p)
+	f.all.cache.remove(f.Text, p.pos)
+	f.index.forgetBefore(len(f.index.entries)) // a follower never goes back
+	text := p.text[f.pos-p.pos:]
 	text = bytes.Clone(text[:min(len(text), size)])
 	f.pos += int64(len(text))
 	return text, nil

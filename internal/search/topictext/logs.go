@@ -25,9 +25,9 @@ var errDeleted = fmt.Errorf("the topic or its first %w", layout.ErrDeleted)
 
 // log is a partition of a text. A new one is appended, so each keeps its index.
 type log struct {
-	// Bounds are those of the last look.
+	// Bounds are those of the latest snapshot.
 	source.Bounds
-	// format has the schemas of the first look, so that no line ever changes.
+	// format has the schemas of the first snapshot, so that no line ever changes.
 	format format.Formatter
 	// The selected records are from the offset from up to to, if isResolved is set.
 	from, to   int64
@@ -44,27 +44,29 @@ func (o offsets) of(log int) int64 {
 	return 0
 }
 
-// A look is what was seen of the logs at one moment.
-type look struct {
-	ends     offsets
+// A snapshot is where the logs have ended at one moment.
+type snapshot struct {
+	ends offsets
+	// modified is when the newest log was changed.
 	modified time.Time
-	ended    time.Time
-	took     time.Duration
+	// taken is when the source has answered, and took how long that has needed.
+	taken time.Time
+	took  time.Duration
 }
 
-// ends returns where the logs have ended at the last look.
-func (t *Text) ends() offsets { return t.seen.Load().ends }
+// ends returns those of the latest snapshot.
+func (t *Text) ends() offsets { return t.latest.Load().ends }
 
-// ModTime returns when the newest log was changed, as of the last look.
+// ModTime returns when the newest log was changed, as of the latest snapshot.
 func (t *Text) ModTime() time.Time {
-	if seen := t.seen.Load(); seen != nil {
-		return seen.modified
+	if latest := t.latest.Load(); latest != nil {
+		return latest.modified
 	}
 	return t.first.ModTime()
 }
 
-// look finds the records and the partitions that are new.
-func (t *Text) look(ctx context.Context, isOpening bool) error {
+// refresh takes a snapshot, and so finds the records and the partitions that are new.
+func (t *Text) refresh(ctx context.Context, isOpening bool) error {
 	if err := t.all.AwaitWriters(ctx, t.topic()); err != nil {
 		return err
 	}
@@ -79,26 +81,26 @@ func (t *Text) look(ctx context.Context, isOpening bool) error {
 	if err := t.checkLogs(); err != nil {
 		return err
 	}
-	seen := &look{ended: time.Now(), took: time.Since(begun)}
+	latest := &snapshot{taken: time.Now(), took: time.Since(begun)}
 	t.update(all)
 	for _, l := range t.logs {
-		seen.ends = append(seen.ends, l.End)
-		if modified := l.ModTime(); modified.After(seen.modified) {
-			seen.modified = modified
+		latest.ends = append(latest.ends, l.End)
+		if modified := l.ModTime(); modified.After(latest.modified) {
+			latest.modified = modified
 		}
 	}
-	t.firstLook = cmp.Or(t.firstLook, seen)
-	t.seen.Store(seen)
+	t.firstSnapshot = cmp.Or(t.firstSnapshot, latest)
+	t.latest.Store(latest)
 	return nil
 }
 
-// lookUnlessJustDone is like look. But in half a round trip, no program on this machine can have added a record.
-func (t *Text) lookUnlessJustDone(ctx context.Context) error {
-	seen := t.seen.Load()
-	if seen != nil && t.all.Info.Slow() && time.Since(seen.ended) < min(seen.took/2, 100*time.Millisecond) {
+// refreshUnlessJustDone is like refresh. But in half a round trip, no program on this machine can have added a record.
+func (t *Text) refreshUnlessJustDone(ctx context.Context) error {
+	latest := t.latest.Load()
+	if latest != nil && t.all.Info.Slow() && time.Since(latest.taken) < min(latest.took/2, 100*time.Millisecond) {
 		return nil
 	}
-	return t.look(ctx, seen == nil)
+	return t.refresh(ctx, latest == nil)
 }
 
 // update takes over new bounds.
@@ -214,16 +216,16 @@ func (t *Text) ranges(ctx context.Context, from, to offsets) ([]search.Range, er
 	return all, nil
 }
 
-// Watch calls grown whenever the logs have more records than at the last call, or at the last look before the first. It returns when
-// the context ends. It goes on after an error, of which it tells in the same way, because the reader must come across it.
+// Watch calls grown whenever the logs have more records than at the last call, or at first than in the latest snapshot. It returns
+// when the context ends. It also calls grown for an error, because the reader must come across it, and then goes on.
 func (t *Text) Watch(ctx context.Context, grown func()) {
 	const failed = -1
-	seen := t.seen.Load()
+	latest := t.latest.Load()
 	var last int64
-	for _, end := range seen.ends {
+	for _, end := range latest.ends {
 		last += end
 	}
-	for took := seen.took; timelimit.Sleep(ctx, search.PauseAfter(took)) == nil; {
+	for took := latest.took; timelimit.Sleep(ctx, search.PauseAfter(took)) == nil; {
 		begun := time.Now()
 		all, err := t.all.Source.Bounds(ctx, t.topic(), t.times.IsStable, false)
 		took = time.Since(begun)

@@ -37,29 +37,23 @@ var errDone = errors.New("no more pieces are needed")
 type merge struct {
 	// pos is the position of the next piece, and end that after the last one, or openEnd.
 	pos, end int64
-	pieces   chan made
+	pieces   chan *piece
 	// err is valid when pieces is closed.
-	err  error
-	stop context.CancelFunc
+	err    error
+	cancel context.CancelFunc
 
-	// These belong to its goroutine. due is how many more bytes it must make before its turn may end.
-	turn *turn
-	due  int64
+	// These belong to its goroutine. due is how many more bytes it must make before its time slice may end.
+	slice *timeSlice
+	due   int64
 }
 
 // openEnd is the end of a merge that makes new pieces.
 const openEnd = -1
 
-// leadsTo reports whether going on to an old piece is cheaper than starting at its mark, which reads a batch of each partition. It
-// accepts nil.
-func (m *merge) leadsTo(piece, mark int64) bool {
-	return m != nil && m.pos <= piece && piece < m.end && mark-m.pos <= 2*leastSpacing
-}
-
-// made is the text of a piece. For a new piece, next has the offsets after it.
-type made struct {
-	text []byte
-	next offsets
+// leadsTo reports whether going on to an old piece is cheaper than starting at its checkpoint, which reads a batch of each partition.
+// It accepts nil.
+func (m *merge) leadsTo(piecePos, checkpointPos int64) bool {
+	return m != nil && m.pos <= piecePos && piecePos < m.end && checkpointPos-m.pos <= 2*leastSpacing
 }
 
 func (t *Text) merger() *search.Merger {
@@ -77,9 +71,9 @@ func (t *Text) noteSkipped(err error) {
 // startMerge replaces the merge by one that calls run for some ranges.
 func (t *Text) startMerge(m *merge, ranges []search.Range, run func(ctx context.Context) error) {
 	t.stopMerge()
-	ctx, stop := context.WithCancel(context.Background())
-	m.pieces = make(chan made, 2)
-	m.stop = stop
+	ctx, cancel := context.WithCancel(context.Background())
+	m.pieces = make(chan *piece, 2)
+	m.cancel = cancel
 	t.merge = m
 	isStart := t.index.end == 0
 	partitions := 0
@@ -90,9 +84,9 @@ func (t *Text) startMerge(m *merge, ranges []search.Range, run func(ctx context.
 	}
 	go func() {
 		defer close(m.pieces)
-		m.turn, m.err = t.all.turns.take(ctx, partitions, isStart)
+		m.slice, m.err = t.all.scheduler.await(ctx, partitions, isStart)
 		if m.err == nil {
-			defer m.turn.release()
+			defer m.slice.release()
 			m.err = run(ctx)
 		}
 	}()
@@ -101,7 +95,7 @@ func (t *Text) startMerge(m *merge, ranges []search.Range, run func(ctx context.
 // stopMerge doesn't wait, because a merge may be stuck in a disk or a registry.
 func (t *Text) stopMerge() {
 	if t.merge != nil {
-		t.merge.stop()
+		t.merge.cancel()
 		t.merge = nil
 	}
 }
@@ -118,7 +112,7 @@ func (t *Text) stopWhenIdle() {
 }
 
 func (t *Text) checkIdle() {
-	t.turn <- struct{}{}
+	t.lockAlways()
 	defer t.unlock()
 	pause := time.Since(t.lastRead)
 	if pause >= longPause || pause >= shortPause && t.all.budget.Merges() > 1 {
@@ -132,41 +126,43 @@ func (t *Text) checkIdle() {
 }
 
 // send passes a piece on to the reader.
-func (m *merge) send(ctx context.Context, piece made) error {
-	m.due -= int64(len(piece.text))
+func (m *merge) send(ctx context.Context, p *piece) error {
+	m.due -= int64(len(p.text))
 	for {
-		m.turn.noteWork()
+		m.slice.noteWork()
 		select {
-		case m.pieces <- piece:
-			if m.due < 0 && m.turn.isOver() {
-				return errTurnOver
+		case m.pieces <- p:
+			if m.due < 0 && m.slice.isOver() {
+				return errPreempted
 			}
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(readerPause):
-			if m.turn.isWanted() {
-				return errTurnOver
+			if m.slice.isWanted() {
+				return errPreempted
 			}
 		}
 	}
 }
 
-// take returns the next piece, or false and the merge's error after the last one.
-func (m *merge) take(ctx context.Context) (piece made, ok bool, _ error) {
+// take returns the next piece. After the last one, it returns nil and the merge's error.
+func (m *merge) take(ctx context.Context) (*piece, error) {
+	var p *piece
 	select {
-	case piece, ok = <-m.pieces:
+	case p = <-m.pieces:
 	case <-ctx.Done():
 		if len(m.pieces) == 0 {
-			return made{}, false, ctx.Err()
+			return nil, ctx.Err()
 		}
-		piece, ok = <-m.pieces
+		p = <-m.pieces
 	}
-	if !ok {
-		return made{}, false, m.err
+	if p == nil {
+		return nil, m.err
 	}
-	m.pos += int64(len(piece.text))
-	return piece, true, nil
+	p.pos = m.pos
+	m.pos = p.end()
+	return p, nil
 }
 
 // makeNew makes new pieces, which end between two records.
@@ -178,10 +174,10 @@ func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []sea
 	var text []byte
 	size := firstPiece
 	send := func() error {
-		piece := made{text, slices.Clone(next)}
+		p := &piece{text: text, next: slices.Clone(next)}
 		size = min(2*size, mostPiece)
 		text = nil
-		return m.send(ctx, piece)
+		return m.send(ctx, p)
 	}
 	err := merger.Merge(ctx, ranges, func(log int, lines []byte, after int64) error {
 		if len(text)+len(lines) > cap(text) {
@@ -196,31 +192,31 @@ func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []sea
 		next[log] = after
 		return nil
 	})
-	if errors.Is(err, errTurnOver) { // the last piece may not have been sent, so no later offsets must be
+	if errors.Is(err, errPreempted) { // the last piece may not have been sent, so no later offsets must be
 		return err
 	}
 	return cmp.Or(send(), err)
 }
 
-// makeAgain makes some pieces of one round again. It reads only their fields that never change.
-func (m *merge) makeAgain(ctx context.Context, merger *search.Merger, ranges []search.Range, pieces []piece) error {
-	text := recycle.Get(pieces[0].size)[:0]
+// makeAgain makes the pieces of some entries of one round again. It reads only those of their fields that never change.
+func (m *merge) makeAgain(ctx context.Context, merger *search.Merger, ranges []search.Range, entries []indexEntry) error {
+	text := recycle.Get(entries[0].size)[:0]
 	err := merger.Merge(ctx, ranges, func(_ int, lines []byte, _ int64) error {
-		for len(text)+len(lines) >= pieces[0].size {
-			rest := pieces[0].size - len(text)
+		for len(text)+len(lines) >= entries[0].size {
+			rest := entries[0].size - len(text)
 			text = append(text, lines[:rest]...)
 			lines = lines[rest:]
-			if checksum(text) != pieces[0].sum {
+			if checksum(text) != entries[0].sum {
 				return errChanged
 			}
-			if err := m.send(ctx, made{text: text}); err != nil {
+			if err := m.send(ctx, &piece{text: text}); err != nil {
 				return err
 			}
-			pieces = pieces[1:]
-			if len(pieces) == 0 {
+			entries = entries[1:]
+			if len(entries) == 0 {
 				return errDone
 			}
-			text = recycle.Get(pieces[0].size)[:0]
+			text = recycle.Get(entries[0].size)[:0]
 		}
 		text = append(text, lines...)
 		return nil

@@ -12,20 +12,20 @@ import (
 
 var errForgotten = fmt.Errorf("the file has grown too often since it was opened to go back so far: open it again: %w", syscall.ESTALE)
 
-// fill reads text from a position, up to the ends of the last look. It also returns the number of bytes before an error.
+// fill reads text from a position, up to the ends of the latest snapshot. It also returns the number of bytes before an error.
 func (t *Text) fill(ctx context.Context, dest []byte, pos int64) (n int, _ error) {
-	var last *buffer
+	var last *piece
 	defer func() { last.release() }()
 	var err error
 	for n < len(dest) {
-		var b *buffer
-		b, err = t.bufferAt(ctx, pos+int64(n))
-		if b == nil {
+		var p *piece
+		p, err = t.pieceAt(ctx, pos+int64(n))
+		if p == nil {
 			break
 		}
 		last.release()
-		last = b
-		n += copy(dest[n:], b.text[pos+int64(n)-b.pos:])
+		last = p
+		n += copy(dest[n:], p.text[pos+int64(n)-p.pos:])
 	}
 	if last != nil && (err == nil || ctx.Err() == nil) { // a canceled read is repeated
 		t.setCurrent(last.share())
@@ -33,42 +33,42 @@ func (t *Text) fill(ctx context.Context, dest []byte, pos int64) (n int, _ error
 	return n, err
 }
 
-func (t *Text) setCurrent(b *buffer) {
+func (t *Text) setCurrent(p *piece) {
 	t.current.release()
-	t.current = b
+	t.current = p
 }
 
-// bufferAt returns the piece with a position, or nil at the end of the text. The caller must release it.
-func (t *Text) bufferAt(ctx context.Context, pos int64) (*buffer, error) {
+// pieceAt returns the piece with a position, or nil at the end of the text. The caller must release it.
+func (t *Text) pieceAt(ctx context.Context, pos int64) (*piece, error) {
 	if c := t.current; c != nil && pos >= c.pos && pos < c.end() {
 		return c.share(), nil
 	}
 	if pos < t.index.end {
-		return t.oldBuffer(ctx, pos)
+		return t.oldPiece(ctx, pos)
 	}
 	for {
-		b, err := t.newBuffer(ctx)
-		if b == nil || pos < b.end() {
-			return b, err
+		p, err := t.newPiece(ctx)
+		if p == nil || pos < p.end() {
+			return p, err
 		}
-		b.release()
+		p.release()
 	}
 }
 
-// newBuffer adds the next piece to the text. It returns nil at the end of the text.
-func (t *Text) newBuffer(ctx context.Context) (*buffer, error) {
+// newPiece adds the next piece to the text. It returns nil at the end of the text.
+func (t *Text) newPiece(ctx context.Context) (*piece, error) {
 	for {
 		if t.merge == nil || t.merge.end != openEnd {
 			if isStarted, err := t.mergeOn(ctx); !isStarted {
 				return nil, err
 			}
 		}
-		piece, ok, err := t.merge.take(ctx)
+		p, err := t.merge.take(ctx)
 		if stale := t.checkLogs(); stale != nil { // it also explains an error of the merge
 			t.stopMerge()
 			return nil, stale
 		}
-		if errors.Is(err, errTurnOver) {
+		if errors.Is(err, errPreempted) {
 			t.stopMerge()
 			continue
 		}
@@ -80,15 +80,14 @@ func (t *Text) newBuffer(ctx context.Context) (*buffer, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !ok {
+		if p == nil {
 			t.stopMerge()
 			t.index.next.from = t.index.next.ends
 			continue
 		}
-		pos := t.index.end
-		t.index.add(piece)
-		if len(piece.text) > 0 {
-			return t.all.cache.add(t, pos, piece.text), nil
+		t.index.add(p)
+		if len(p.text) > 0 {
+			return t.all.cache.add(t, p), nil
 		}
 	}
 }
@@ -113,85 +112,84 @@ func (t *Text) mergeOn(ctx context.Context) (bool, error) {
 	}
 }
 
-// oldBuffer returns a piece that was made before.
-func (t *Text) oldBuffer(ctx context.Context, pos int64) (*buffer, error) {
+// oldPiece returns a piece that was made before.
+func (t *Text) oldPiece(ctx context.Context, pos int64) (*piece, error) {
 	i := t.index.find(pos)
 	if i < 0 {
 		return nil, errForgotten
 	}
-	wanted := t.index.pieces[i].pos
-	if b := t.all.cache.get(t, wanted); b != nil {
-		return b, nil
+	wanted := t.index.entries[i].pos
+	if p := t.all.cache.get(t, wanted); p != nil {
+		return p, nil
 	}
-	first := t.index.markBefore(i)
-	isJump := !t.merge.leadsTo(wanted, t.index.pieces[first].pos)
+	first := t.index.checkpointBefore(i)
+	isJump := !t.merge.leadsTo(wanted, t.index.entries[first].pos)
 	if isJump {
 		if err := t.mergeAgain(ctx, first, wanted); err != nil {
 			return nil, err
 		}
 	}
 	for {
-		b, err := t.takeAgain(ctx)
-		if errors.Is(err, errTurnOver) {
+		p, err := t.takeAgain(ctx)
+		if errors.Is(err, errPreempted) {
 			t.stopMerge()
-			return t.oldBuffer(ctx, pos)
+			return t.oldPiece(ctx, pos)
 		}
 		if err != nil {
 			return nil, err
 		}
-		if b.pos == wanted {
+		if p.pos == wanted {
 			if isJump {
-				t.takeUpToMark(ctx, i)
+				t.takeUpToCheckpoint(ctx, i)
 			}
-			return b, nil
+			return p, nil
 		}
-		b.release()
+		p.release()
 	}
 }
 
-// mergeAgain starts a merge at a piece with a mark, for a later position.
+// mergeAgain starts a merge at a piece with a checkpoint, for a later position.
 func (t *Text) mergeAgain(ctx context.Context, first int, wanted int64) error {
-	pieces := t.index.restOfRound(first)
-	ranges, err := t.ranges(ctx, pieces[0].mark.from, pieces[0].mark.ends)
+	entries := t.index.restOfRound(first)
+	ranges, err := t.ranges(ctx, entries[0].checkpoint.from, entries[0].checkpoint.ends)
 	if err != nil {
 		return err
 	}
 	merger := t.merger()
-	last := pieces[len(pieces)-1]
-	m := &merge{pos: pieces[0].pos, end: last.pos + int64(last.size), due: wanted - pieces[0].pos + leastSpacing}
-	t.startMerge(m, ranges, func(ctx context.Context) error { return m.makeAgain(ctx, merger, ranges, pieces) })
+	last := entries[len(entries)-1]
+	m := &merge{pos: entries[0].pos, end: last.pos + int64(last.size), due: wanted - entries[0].pos + leastSpacing}
+	t.startMerge(m, ranges, func(ctx context.Context) error { return m.makeAgain(ctx, merger, ranges, entries) })
 	return nil
 }
 
 // takeAgain returns the next piece of a merge that has one left.
-func (t *Text) takeAgain(ctx context.Context) (*buffer, error) {
-	pos := t.merge.pos
-	piece, ok, err := t.merge.take(ctx)
-	if !ok {
+func (t *Text) takeAgain(ctx context.Context) (*piece, error) {
+	p, err := t.merge.take(ctx)
+	if p == nil {
 		return nil, err
 	}
-	return t.all.cache.add(t, pos, piece.text), nil
+	return t.all.cache.add(t, p), nil
 }
 
-// takeUpToMark puts some pieces after one into the cache. A program that reads at several places in turn would otherwise start a
-// merge for each piece.
-func (t *Text) takeUpToMark(ctx context.Context, after int) {
-	for _, p := range t.index.pieces[after+1:] {
-		if p.mark != nil || p.pos-t.index.pieces[after].pos > leastSpacing {
+// takeUpToCheckpoint puts some pieces after one into the cache. A program that alternates between several places would
+// otherwise start a merge for each piece.
+func (t *Text) takeUpToCheckpoint(ctx context.Context, after int) {
+	for _, e := range t.index.entries[after+1:] {
+		if e.checkpoint != nil || e.pos-t.index.entries[after].pos > leastSpacing {
 			return
 		}
-		b, err := t.takeAgain(ctx)
+		p, err := t.takeAgain(ctx)
 		if err != nil { // a read of that piece gets the error
 			return
 		}
-		b.release()
+		p.release()
 	}
 }
 
 // dropBefore removes the pieces that a reader has passed from the cache. Their memory is still in the processor's cache.
 func (t *Text) dropBefore(pos int64) {
 	for i := t.index.find(pos) - 1; i >= 0; i-- {
-		if !t.all.cache.remove(t, t.index.pieces[i].pos) {
+		if !t.all.cache.remove(t, t.index.entries[i].pos) {
 			return
 		}
 	}

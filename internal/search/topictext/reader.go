@@ -16,13 +16,13 @@ type Reader struct {
 	// isMisled is set if the program may take the estimate for the length.
 	isMisled atomic.Bool
 
-	// The text's turn guards these. next is where the last read has ended, at the time read.
+	// The text's mu guards these. next is where the last read has ended, at the time read.
 	next int64
 	read time.Time
 	// hasJumped is set once a read has begun elsewhere.
 	hasJumped bool
-	// hasLooked is set if a read has looked for new records since the last one that has found the end.
-	hasLooked bool
+	// hasRefreshed is set if a read has taken a snapshot since the last one that has found the end.
+	hasRefreshed bool
 }
 
 // Open opens the text, which then has all records that exist now. It returns fs.ErrClosed if all its readers were closed.
@@ -103,7 +103,7 @@ func (r *Reader) readInto(ctx context.Context, dest []byte, pos int64, pages boo
 	if pages { // they must agree with the size that the kernel has
 		n, err = r.fill(ctx, dest, pos)
 	} else {
-		n, err = r.fillOrLook(ctx, dest, pos)
+		n, err = r.fillOrRefresh(ctx, dest, pos)
 	}
 	end := pos + int64(len(dest))
 	switch {
@@ -121,20 +121,20 @@ func (r *Reader) readInto(ctx context.Context, dest []byte, pos int64, pages boo
 	return n, nil
 }
 
-// fillOrLook is like fill, but looks for new records if it begins at the end. It does so only once for a program that reads on at
+// fillOrRefresh is like fill, but takes a snapshot if it begins at the end. It does so only once for a program that reads on at
 // once: otherwise cat would never reach the end of a busy topic.
-func (r *Reader) fillOrLook(ctx context.Context, dest []byte, pos int64) (int, error) {
+func (r *Reader) fillOrRefresh(ctx context.Context, dest []byte, pos int64) (int, error) {
 	const atOnce = 100 * time.Millisecond
 	n, err := r.fill(ctx, dest, pos)
 	if n > 0 || err != nil {
 		return n, err
 	}
-	if !r.hasLooked || time.Since(r.read) > atOnce {
-		if err := r.look(ctx, false); err != nil {
+	if !r.hasRefreshed || time.Since(r.read) > atOnce {
+		if err := r.refresh(ctx, false); err != nil {
 			return 0, err
 		}
 		n, err = r.fill(ctx, dest, pos)
 	}
-	r.hasLooked = n > 0
+	r.hasRefreshed = n > 0
 	return n, err
 }

@@ -5,33 +5,33 @@ import (
 	"slices"
 )
 
-// mostStops limits the stops that wait for a reader, who may ask for the size again and again.
-const mostStops = 16
+// mostRoundEnds limits the rounds that wait for a reader, because a program may ask for the size again and again.
+const mostRoundEnds = 16
 
-// A stop is where a round must end: at the ends that the logs had when a file was opened, or when somebody got its size. Otherwise a
-// late record could get before that size, which would then end within a line.
-type stop struct {
+// A roundEnd is where a round must end: at the snapshot of an open, or of a size that a program has got. Otherwise a late record could
+// be sorted in before that size, which would then end within a line.
+type roundEnd struct {
 	ends offsets
 	// told is that size, or 0.
 	told int64
 }
 
-// addStop makes a round end at the ends of the last look.
-func (t *Text) addStop(told int64) {
-	if last := len(t.stops) - 1; last >= 0 && slices.Equal(t.stops[last].ends, t.ends()) {
-		t.stops[last].told = max(t.stops[last].told, told)
+// addRoundEnd makes a round end at the latest snapshot.
+func (t *Text) addRoundEnd(told int64) {
+	if last := len(t.roundEnds) - 1; last >= 0 && slices.Equal(t.roundEnds[last].ends, t.ends()) {
+		t.roundEnds[last].told = max(t.roundEnds[last].told, told)
 		return
 	}
-	if len(t.stops) == mostStops { // programs go by the first sizes, or by the last ones
-		t.stops = slices.Delete(t.stops, mostStops/2, mostStops/2+1)
+	if len(t.roundEnds) == mostRoundEnds { // programs go by the first sizes, or by the last ones
+		t.roundEnds = slices.Delete(t.roundEnds, mostRoundEnds/2, mostRoundEnds/2+1)
 	}
-	t.stops = append(t.stops, stop{t.ends(), told})
+	t.roundEnds = append(t.roundEnds, roundEnd{t.ends(), told})
 }
 
 // nextEnds returns the ends of the next round.
 func (t *Text) nextEnds() offsets {
-	if len(t.stops) > 0 {
-		return t.stops[0].ends
+	if len(t.roundEnds) > 0 {
+		return t.roundEnds[0].ends
 	}
 	return t.ends()
 }
@@ -39,12 +39,12 @@ func (t *Text) nextEnds() offsets {
 // endRound is called when the index has all text of its round. That tells the true size up to there.
 func (t *Text) endRound() {
 	ends, length := t.index.next.ends, t.index.end
-	if len(t.stops) > 0 && slices.Equal(t.stops[0].ends, ends) {
-		if length < t.stops[0].told {
+	if len(t.roundEnds) > 0 && slices.Equal(t.roundEnds[0].ends, ends) {
+		if length < t.roundEnds[0].told {
 			t.size.shortAt = length
 			t.size.overstated = t.size.bytes
 		}
-		t.stops = t.stops[1:]
+		t.roundEnds = t.roundEnds[1:]
 	}
 	if ends != nil && isWithin(t.size.ends, ends) {
 		t.size.bytes = length
@@ -60,7 +60,7 @@ func (t *Text) lowerEnds(ctx context.Context) error {
 	for i := range t.logs {
 		t.logs[i].End = min(t.logs[i].End, max(t.index.next.from.of(i), t.size.ends.of(i)))
 	}
-	if err := t.look(ctx, false); err != nil {
+	if err := t.refresh(ctx, false); err != nil {
 		return err
 	}
 	lower := func(ends offsets) offsets {
@@ -72,13 +72,13 @@ func (t *Text) lowerEnds(ctx context.Context) error {
 	}
 	x := &t.index
 	x.next.ends = lower(x.next.ends)
-	for _, p := range x.pieces {
-		if p.mark != nil && p.round == x.next.round {
-			p.mark.ends = x.next.ends
+	for _, e := range x.entries {
+		if e.checkpoint != nil && e.round == x.next.round {
+			e.checkpoint.ends = x.next.ends
 		}
 	}
-	for i := range t.stops {
-		t.stops[i].ends = lower(t.stops[i].ends)
+	for i := range t.roundEnds {
+		t.roundEnds[i].ends = lower(t.roundEnds[i].ends)
 	}
 	return nil
 }

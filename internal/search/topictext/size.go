@@ -38,8 +38,8 @@ func (t *Text) Announce(ctx context.Context) (bytes int64, isExact bool, _ error
 		bytes, err := t.measure(ctx)
 		return bytes, true, err
 	}
-	if t.seen.Load() == nil {
-		if err := t.look(ctx, true); err != nil {
+	if t.latest.Load() == nil {
+		if err := t.refresh(ctx, true); err != nil {
 			return 0, false, err
 		}
 	}
@@ -115,9 +115,9 @@ func (t *Text) SizeContext(ctx context.Context) (int64, error) {
 	return t.measure(ctx)
 }
 
-// measure looks for new records, and returns the length of the text.
+// measure takes a snapshot, and returns the length of the text.
 func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
-	if err := t.lookUnlessJustDone(ctx); err != nil {
+	if err := t.refreshUnlessJustDone(ctx); err != nil {
 		return 0, err
 	}
 	bytes, err = t.count(ctx, t.canAddUp())
@@ -133,11 +133,11 @@ func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
 		return 0, err
 	}
 	t.size = size{bytes: bytes, ends: t.ends(), isExact: true, isTold: true}
-	t.addStop(bytes)
+	t.addRoundEnd(bytes)
 	return bytes, nil
 }
 
-// count returns the length of the text up to the ends of the last look.
+// count returns the length of the text up to the ends of the latest snapshot.
 func (t *Text) count(ctx context.Context, addsUp bool) (int64, error) {
 	switch {
 	case t.size.isExact:
@@ -220,7 +220,7 @@ func (t *Text) Numbering(ctx context.Context) (uint64, error) {
 }
 
 // CurrentNumbering is the same for two texts only if they have the same lines in the same order. That is certain only if each was
-// measured, and has had the same ends at each look.
+// measured, and has had the same ends in each snapshot.
 func (t *Text) CurrentNumbering(ctx context.Context) (uint64, error) {
 	if err := t.lock(ctx); err != nil {
 		return 0, err
@@ -230,8 +230,8 @@ func (t *Text) CurrentNumbering(ctx context.Context) (uint64, error) {
 	for _, l := range t.logs {
 		parts = append(parts, l.Start)
 	}
-	if !t.size.isTold || !slices.Equal(t.ends(), t.firstLook.ends) {
-		parts = append(parts, t.firstLook.ended.UnixNano())
+	if !t.size.isTold || !slices.Equal(t.ends(), t.firstSnapshot.ends) {
+		parts = append(parts, t.firstSnapshot.taken.UnixNano())
 	}
 	return fingerprint.Of(parts...), nil
 }

@@ -143,7 +143,7 @@ func (s *site) readRest(r *Reader, pos int64) (all []byte) {
 
 // evict does what other readers would do during a pause.
 func evict(r *Reader) {
-	r.turn <- struct{}{}
+	r.lockAlways()
 	defer r.unlock()
 	r.stopMerge()
 	r.all.cache.removeAll(r.Text)
@@ -316,20 +316,20 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestBusyTopic adds records at each look. A reader must still find an end, and get them after it.
+// TestBusyTopic adds records at each snapshot. A reader must still find an end, and get them after it.
 func TestBusyTopic(t *testing.T) {
 	s := newSite(t, 2)
-	looks := 0
+	snapshots := 0
 	s.texts.AwaitWriters = func(context.Context, string) error {
-		looks++
-		if looks < 1000 {
+		snapshots++
+		if snapshots < 1000 {
 			s.produce(1)
 		}
 		return nil
 	}
 	r := s.open()
 	pos := len(s.readRest(r, 0))
-	if looks >= 1000 {
+	if snapshots >= 1000 {
 		t.Error("the reader has found no end")
 	}
 	if len(s.readRest(r, int64(pos))) == 0 {
@@ -358,8 +358,8 @@ func TestPausedReadersFreeMemory(t *testing.T) {
 	}
 }
 
-// TestWideMergesTakeTurns has more readers than turns. Some pause, and all go back.
-func TestWideMergesTakeTurns(t *testing.T) {
+// TestWideMergesAreLimited has more readers than may merge at a time. Some pause, and all go back.
+func TestWideMergesAreLimited(t *testing.T) {
 	s := newSite(t, widePartitions+1)
 	for range 3 {
 		s.produce(100)
@@ -478,22 +478,22 @@ func TestIndexStaysSmall(t *testing.T) {
 	var long, grown index
 	long.beginRound(ends)
 	for range 2000 {
-		long.add(made{text, ends})
+		long.add(&piece{text: text, next: ends})
 		grown.beginRound(ends)
-		grown.add(made{text[:10], ends})
+		grown.add(&piece{text: text[:10], next: ends})
 	}
 	for name, x := range map[string]*index{"long": &long, "grown": &grown} {
-		marks := 0
-		for _, p := range x.pieces {
-			if p.mark != nil {
-				marks++
+		checkpoints := 0
+		for _, e := range x.entries {
+			if e.checkpoint != nil {
+				checkpoints++
 			}
 		}
-		if marks != x.marks || marks > leastMarks || marks < leastMarks/4 || x.pieces[0].mark == nil {
-			t.Errorf("%s: %d marks, of which it counts %d", name, marks, x.marks)
+		if checkpoints != x.checkpoints || checkpoints > leastCheckpoints || checkpoints < leastCheckpoints/4 || x.entries[0].checkpoint == nil {
+			t.Errorf("%s: %d checkpoints, of which it counts %d", name, checkpoints, x.checkpoints)
 		}
 	}
-	if long.find(0) != 0 || grown.find(0) != -1 || len(grown.pieces) > leastMarks {
-		t.Errorf("the indexes have %d and %d pieces", len(long.pieces), len(grown.pieces))
+	if long.find(0) != 0 || grown.find(0) != -1 || len(grown.entries) > leastCheckpoints {
+		t.Errorf("the indexes have %d and %d pieces", len(long.entries), len(grown.entries))
 	}
 }

@@ -27,7 +27,7 @@ type Options struct {
 	MostJump int64
 	// Grace, if not nil, ends a range of times in each partition, as cutoff.Narrow does.
 	Grace *time.Duration
-	// AwaitWriters is called before each look at the ends of a topic.
+	// AwaitWriters is called before each snapshot of a topic.
 	AwaitWriters func(ctx context.Context, topic string) error
 	Log          *slog.Logger
 }
@@ -35,16 +35,16 @@ type Options struct {
 // Texts makes the texts of a mount. They share their memory, so that it doesn't grow with their number.
 type Texts struct {
 	Options
-	budget *search.Budget
-	cache  *cache
-	turns  *turns
+	budget    *search.Budget
+	cache     *cache
+	scheduler *scheduler
 	// damaged has the IDs of the first partitions of the topics in which a merge has skipped damage.
 	damaged sync.Map
 }
 
 // New returns the texts of a mount.
 func New(opts Options) *Texts {
-	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache(), turns: newTurns()}
+	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache(), scheduler: newScheduler()}
 }
 
 // A Text is the selected records of a topic. It is safe for concurrent use.
@@ -53,41 +53,42 @@ type Text struct {
 	first  source.Partition
 	format format.Format
 	times  view.Selection
-	// seen is the result of the last look, or nil.
-	seen atomic.Pointer[look]
+	// latest is nil until the first snapshot.
+	latest atomic.Pointer[snapshot]
 	// numbering is 0 until somebody asks for it.
 	numbering atomic.Uint64
 
-	// turn is full during a call. It guards the fields below.
-	turn chan struct{}
+	// mu guards the fields below, and is held during a whole call. It is a channel, so that a canceled caller can stop waiting.
+	mu chan struct{}
 	// readers counts the open files. isClosed is set after the last one.
-	readers   int
-	isClosed  bool
-	logs      []log
-	firstLook *look
-	size      size
-	index     index
-	// stops are those that the index hasn't passed.
-	stops []stop
+	readers       int
+	isClosed      bool
+	logs          []log
+	firstSnapshot *snapshot
+	size          size
+	index         index
+	// roundEnds are those that the index hasn't reached.
+	roundEnds []roundEnd
 	// merge is nil unless one runs. idle stops it if lastRead is long ago.
 	merge    *merge
 	idle     *time.Timer
 	lastRead time.Time
 	// current is the piece in which the last read has ended, or nil. It must outlast the cache: if records were removed meanwhile,
 	// it couldn't be merged again.
-	current *buffer
+	current *piece
 }
 
 // Text returns a new text of the topic of a partition. It holds no memory for records unless it is open.
 func (all *Texts) Text(first source.Partition, f format.Format, times view.Selection) *Text {
-	return &Text{all: all, first: first, format: f, times: times, turn: make(chan struct{}, 1)}
+	return &Text{all: all, first: first, format: f, times: times, mu: make(chan struct{}, 1)}
 }
 
 func (t *Text) topic() string { return t.first.TopicPartition().Topic }
 
+// lock locks mu, unless the context ends or the text is closed.
 func (t *Text) lock(ctx context.Context) error {
 	select {
-	case t.turn <- struct{}{}:
+	case t.mu <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -98,7 +99,10 @@ func (t *Text) lock(ctx context.Context) error {
 	return nil
 }
 
-func (t *Text) unlock() { <-t.turn }
+// lockAlways locks mu for a caller that must not fail.
+func (t *Text) lockAlways() { t.mu <- struct{}{} }
+
+func (t *Text) unlock() { <-t.mu }
 
 // open adds a reader, which gets all records that exist now. It returns fs.ErrClosed if the last one has gone.
 func (t *Text) open(ctx context.Context) error {
@@ -106,17 +110,17 @@ func (t *Text) open(ctx context.Context) error {
 		return err
 	}
 	defer t.unlock()
-	if err := t.look(ctx, true); err != nil {
+	if err := t.refresh(ctx, true); err != nil {
 		return err
 	}
-	t.addStop(0)
+	t.addRoundEnd(0)
 	t.readers++
 	return nil
 }
 
 // close removes a reader.
 func (t *Text) close() {
-	t.turn <- struct{}{}
+	t.lockAlways()
 	defer t.unlock()
 	t.readers--
 	if t.readers > 0 {
