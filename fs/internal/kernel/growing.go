@@ -136,8 +136,9 @@ func (k *Nodes) growingNode(id uint64) *growingNode {
 
 // isTouchable reports whether the child may use a node now. The caller must hold mu.
 //
-// If the size is inexact, the kernel takes a short read of pages for the end of the file, unless it has got attributes meanwhile.
-// So the child must avoid such a node while it is open, or about to be. Watches are on other nodes: a lookup gets a new one.
+// If the size is inexact, the kernel's fuse_short_read takes a short read of pages for the end of the file. But it doesn't if an answer
+// with attributes has raised attr_version meanwhile. So the child must avoid such a node while it is open, or about to be. Watches are
+// on other nodes: a lookup gets a new one.
 func (k *Nodes) isTouchable(n *growingNode) bool {
 	const lookupToOpen = 100 * time.Millisecond
 	return n.growth == ExactSize || k.nodes[n.id].users == 0 && time.Since(n.created) > lookupToOpen

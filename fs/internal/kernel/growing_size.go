@@ -14,12 +14,32 @@ import (
 // The kernel has three races when a file grows. So only the child changes an exact size in the kernel, one change at a time,
 // and a program gets a size that the kernel has already.
 //
-//   - The last cached page has zeros after the old end. The kernel raises the size before it drops that page, so sendfile(2) can
-//     deliver the zeros. The child opens the file first, which drops the pages.
-//   - The kernel sets a size, and then zeros the rest of the last page without a lock. If the size has risen again meanwhile, it
-//     zeros text, even in a pipe. klogfs can't tell when a program is past that step, but the child reports the end of its call.
-//   - The kernel ignores an answer if it has taken another one during the request, such as that for an event. lseek(2) would
-//     miss the newest records, and mmap(2) would fail for them. The child checks that the kernel has taken the size.
+// All three are in fuse_change_attributes (fs/fuse/inode.c), which takes the answer to a GETATTR or LOOKUP in these steps:
+//
+//	a. It ignores the answer if the inode's attr_version has risen since the request was sent.
+//	b. It raises attr_version, sets the size with i_size_write, and unlocks the inode.
+//	c. If the size has changed, truncate_pagecache zeros the last page after the new size.
+//	d. Then invalidate_inode_pages2 drops all cached pages.
+//
+// The names are those of Linux 6.12.124. The tests are in internal/test/e2e/testdata/readers, and TestReaders runs them. On Linux 7.3,
+// each of them fails without its workaround.
+//
+// Race 1, the stale page. The last cached page has zeros after the old end. Between b and d, filemap_splice_read finds the new size
+// and the old page, so sendfile(2) and splice(2) deliver zeros in place of the new records. Workaround: the child first opens the file
+// (dropPages), and fuse_open drops the pages because the answer lacks FOPEN_KEEP_CACHE. Test: size_races.py stale-page.
+//
+// Race 2, the late zeroing. One program is between b and c, while a second one raises the size again and sends the new records. Step c
+// of the first program then overwrites them with zeros, even in a pipe, which refers to the page. Workaround: klogfs can't tell when a
+// program is past c, but the child reports the end of its call. So the child takes each size to the kernel (resize), and other answers
+// wait meanwhile (awaitSize). Test: size_races.py late-zeroing.
+//
+// Race 3, the ignored answer. Another answer arrives during the request, such as the one for the child's inotify event in
+// fuse_do_setattr. Step a then keeps the old size, by which fuse_file_llseek and filemap_fault go. So lseek(2) to the end misses the
+// newest records, and mmap(2) gets SIGBUS for their pages. Workaround: before the program gets its answer, the child looks up the node
+// until the kernel has the size (resize, with touch.CheckSize). Test: check_sizes in events.py.
+//
+// Races 1 and 2 reach sendfile(2) only if fuse_splice_read uses the page cache in spite of FOPEN_DIRECT_IO. In 6.12.124 it doesn't.
+// read(2) is always safe. sendfile.py tests what happens while the child is stuck.
 
 // A program waits for these calls of the child.
 const (
