@@ -247,13 +247,13 @@ func TestWriteBehindInFlight(t *testing.T) {
 // topicOfSize is a topic that only has some partitions.
 type topicOfSize struct {
 	source.Target
-	source.Destination
 	size int
 }
 
 var _ source.TopicLog = topicOfSize{}
 
-func (t topicOfSize) Refused() *partition.RefusedLine { return nil }
+func (topicOfSize) Choose(int) ([]produce.Log, int, error) { return nil, 0, nil }
+func (t topicOfSize) Refused() *partition.RefusedLine      { return nil }
 func (t topicOfSize) Partitions() []source.Partition {
 	return slices.Repeat([]source.Partition{anyPartition{}}, t.size)
 }
@@ -269,8 +269,8 @@ func TestWriteBehindWindow(t *testing.T) {
 		bytes int
 	}{
 		"a partition":       {&fakeTarget{}, mostBehind},
-		"a topic with one":  {topicOfSize{Target: &fakeTarget{}, size: 1}, mostBehind},
-		"a topic with many": {topicOfSize{Target: &fakeTarget{}, size: 64}, 2 * mostBehind},
+		"a topic with one":  {topicOfSize{&fakeTarget{}, 1}, mostBehind},
+		"a topic with many": {topicOfSize{&fakeTarget{}, 64}, 2 * mostBehind},
 	} {
 		fixture.Synctest(t, func(t *testing.T) {
 			l := &sendingLog{gatedLog: newGatedLog()}
