@@ -12,8 +12,7 @@ from typing import BinaryIO
 
 from common import create, write
 
-LINE = b"123456789\n"
-ATTEMPTS = 8
+LINE = b"123456789abcdef\n"
 # By default, a process can have only 65,530 mappings, so copies of it have more.
 MAPPINGS, COPIES = 30_000, 7
 
@@ -63,7 +62,7 @@ def check_growth(file: int, lines: int) -> None:
     size = os.fstat(file).st_size
     send_from(file, size - 1).close()  # it caches the last page
     pipes = []
-    with ThreadPoolExecutor(lines) as threads:
+    with ThreadPoolExecutor(lines, initializer=os.nice, initargs=(10,)) as threads:  # so the others can overtake them
         for _ in range(lines):
             write("t", LINE)
             sent = threading.Event()
@@ -85,5 +84,6 @@ with open("mnt/t-0/values", "rb", buffering=0) as view:
     os.fstat(view.fileno())  # in a cluster, that is the first size
     with slow_resizing(view.fileno()):
         for race in sys.argv[1:]:
-            for _ in range(ATTEMPTS):
+            end = time.monotonic() + 3
+            while time.monotonic() < end:
                 check_growth(view.fileno(), {"stale-page": 1, "late-zeroing": 2}[race])
