@@ -250,7 +250,10 @@ type topicOfSize struct {
 	size int
 }
 
-func (t topicOfSize) Refused() *partition.RefusedLine { return nil }
+var _ source.TopicLog = topicOfSize{}
+
+func (topicOfSize) Choose(int) ([]produce.Log, int, error) { return nil, 0, nil }
+func (t topicOfSize) Refused() *partition.RefusedLine      { return nil }
 func (t topicOfSize) Partitions() []source.Partition {
 	return slices.Repeat([]source.Partition{anyPartition{}}, t.size)
 }
