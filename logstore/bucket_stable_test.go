@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/partition"
 )

@@ -13,7 +13,7 @@ import (
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }

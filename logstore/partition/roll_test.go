@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/layout"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/layout"
 )
 

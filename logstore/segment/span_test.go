@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 )
 
 func TestSpanAndPositionAfter(t *testing.T) {

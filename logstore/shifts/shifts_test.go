@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 )
 
 // A list stays short, and a view whose records have shifted never gets back an earlier number.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/layout"
 )
 

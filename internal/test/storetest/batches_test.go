@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/layout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore/disk/memdisk"
+	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/layout"
 )
 
