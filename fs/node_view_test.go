@@ -28,6 +28,10 @@ func (r slowReader) ReadText(ctx context.Context, _ int64, size int) ([]byte, *v
 	return make([]byte, size), nil, r.wait(ctx)
 }
 
+func (r slowReader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
+	return r.ReadText(ctx, pos, size)
+}
+
 func (r slowReader) SizeContext(ctx context.Context) (int64, error) { return 10, r.wait(ctx) }
 
 func (r slowReader) Again() source.TextReader { return r }

@@ -6,6 +6,14 @@
 //
 // A partition stores the lines of a block only after all earlier ones. So whatever ends a load, the topic has the input up
 // to some line. At most one block is in doubt, or four for a cluster, which gets the next ones while the last is in flight.
+//
+// The other files:
+//
+//	input.go     the files; start.go refuses one that has no lines; buffers.go has the sizes of blocks
+//	chunk.go     some lines that are stored together; prepare.go encodes them
+//	document.go  one JSON document; scanner.go finds its end; arrays.go takes arrays of records apart; faults.go locates errors
+//	topic.go     where the records go; router.go chooses their partitions; syncer.go syncs them meanwhile
+//	result.go    what was stored; errors.go and messages.go report what wasn't
 package load
 
 import (

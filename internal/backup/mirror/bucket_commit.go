@@ -254,7 +254,7 @@ func (c *committer) snapshot(running, strict bool) (snapshot *spool.Snapshot, _ 
 
 // noteAhead returns the problem of a state that hasn't waited for some logs, or nil if there are none.
 func (c *committer) noteAhead(logs []string) (err error) {
-	if len(logs) > 0 { // after a downgrade, older releases still look for these words: see aheadInOldStatus
+	if len(logs) > 0 {
 		err = fmt.Errorf("%s: groups may be ahead of the records until these have been copied", usertext.Summary(logs))
 	}
 	c.report("groups", "the bucket's states can't wait for some partitions", err)

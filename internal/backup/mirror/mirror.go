@@ -2,7 +2,7 @@
 //
 // Each partition has a replica, and each broker a fetcher. These goroutines work together:
 //
-//	topics.go     reads the metadata (metadata.go), adds topics, sets them aside (aside.go), and assigns replicas to fetchers
+//	topics.go     reads the metadata (metadata.go), adds topics, sets them aside (aside*.go), and assigns replicas to fetchers
 //	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, follow.go, leader_end.go, writeback.go)
 //	slow.go       gives partitions in tiered storage a second fetcher; backlog.go adds more for a backlog
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
@@ -10,12 +10,18 @@
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
 //	report.go     writes the status, logs problems (problem_log.go), and notices when the mirror has caught up (up_to_date.go)
 //	incomplete.go lists the topics that no run has had all of
-//	bucket_*.go   commit states, if the directory is in a bucket. The commits of groups then wait for their records (held*.go)
+//	bucket*.go    commit states, if the directory is in a bucket. The commits of groups then wait for their records (held*.go)
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell
 // where to continue, so a start after a crash is like any other.
 //
-// An Upload copies a stopped mirror from a directory to a bucket (upload*.go).
+// The other files:
+//
+//	compare.go    checks that a leader has the log that was copied; by_name.go replaces topic IDs in a cluster without them
+//	overtaken.go  a leader's log starts after the copy's end; missed.go and tombstones.go note what the copy lacks then
+//	gate.go       pauses the changes of files for a bucket's state; refill.go makes a state wait for logs that are too short
+//	problems.go   errors that partitions have in common; outage.go and notices.go have special ones
+//	upload*.go    an Upload, which copies a stopped mirror from a directory to a bucket
 package mirror
 
 import (

@@ -13,6 +13,20 @@
 // Before that, it compares the schemas of both sides (schemas*.go, since.go). A move has further rounds (catch_up.go,
 // final.go), and ends in move_checklist.go.
 //
+// The other files:
+//
+//	describe.go      what the backup knows besides its logs; incomplete.go: refusing one that lacks records
+//	aside.go         restoring what a mirror has set aside: early.go has early deletions, and lost.go what the cluster has lost
+//	rename.go        new names of topics; tiered.go: topics that had tiered storage
+//	config*.go       the settings of topics; late_compaction.go: topics that have become compacted
+//	transactions.go  transactions that a killed store has decided, but not ended
+//	groups_moved.go  commits outside the restored logs
+//	security*.go     ACLs and quotas; scram.go: passwords
+//	scripts.go       the scripts for what is left to do; create_command.go: the command that creates a topic
+//	dry_run.go       the steps that write nothing
+//	move.go          how far a move is; left_out.go: the topics of a round; group_notes.go: the groups between two rounds
+//	recheck.go       what has changed during a round; readers.go: who reads the old cluster; deletions.go: what it has deleted
+//
 // # Fine points
 //
 //   - Kafka counts the first election of a restored cluster as unclean, although all replicas are equal.

@@ -26,7 +26,8 @@ type chunk struct {
 	from, next int64
 }
 
-// eachChunk fetches a span, until visit returns false. It skips what the cluster deletes meanwhile.
+// eachChunk fetches a span, until visit returns false. It skips what the cluster deletes meanwhile. A restore has its own loop,
+// because for it such a deletion is an error, and an empty answer means something else.
 func (c *comparison) eachChunk(ctx context.Context, p *pair, s span, visit func(*chunk) (more bool, _ error)) error {
 	for more := true; more && s.from < s.to; {
 		if err := c.memory.Acquire(ctx, int64(s.bytes)); err != nil {

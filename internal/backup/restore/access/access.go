@@ -2,6 +2,7 @@
 //
 // A restore never creates them: that takes other rights, and somebody should look at them first. So this package selects those that
 // concern a restore (scope.go), compares them (access.go), and writes a script for Kafka's tools (script.go, script_acls.go).
+// The checklist gets the difference (items.go).
 package access
 
 import (

@@ -18,6 +18,17 @@
 //
 // A catch-up takes the same steps for what the backup has gained (rounds.go, untouched.go, losses.go, settings_again.go). It may
 // leave topics out (left_out.go, command.go), and looks for records that the old cluster has deleted early (deletions*.go).
+//
+// The other files:
+//
+//	peek.go       looks at a topic before the restore changes it; survey.go checks the user's rights, and replicas.go the brokers
+//	config.go     the keys of a topic; refusals.go drops those that the cluster refuses; keyless.go finds records without keys
+//	settings_*.go the settings that a topic ends with, and what the checklist says about them
+//	leaders.go    works on partitions with their leaders; retry.go repeats requests
+//	match.go      compares a batch with the backup's records; rows.go has their new offsets
+//	rivals.go     notices another restore of a topic; moved.go notices other writers
+//	restored.go   what the last restore has sent; notes.go saves work for the next round
+//	scripts.go    writes scripts; access.go lists the ACLs and quotas that the cluster lacks, and groups_outdated.go old commits
 package replay
 
 import (
