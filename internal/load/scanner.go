@@ -9,6 +9,8 @@ func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\t' || c == '\
 
 // scanner finds the end of a JSON document. It checks only enough to notice soon that a document won't end. The parser
 // checks the rest. The zero value is at the start of a document.
+//
+// A jsontext.Decoder would begin again after each read of a long document, and would take 2026-01-01 for several numbers.
 type scanner struct {
 	// pos is the start of the next token.
 	pos int

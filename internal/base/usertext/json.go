@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// ParseJSON is like json.Unmarshal, but its errors say in which line the text is wrong, and what belongs there.
+// ParseJSON is like json.Unmarshal, but its errors say in which line the text is wrong, and what belongs there. The errors of
+// json/v2 name Go's types, so they would need the same translation.
 func ParseJSON(text []byte, v any) error {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return errors.New("the file is empty")
