@@ -21,17 +21,17 @@ import (
 //	c. If the size has changed, truncate_pagecache zeros the last page after the new size.
 //	d. Then invalidate_inode_pages2 drops all cached pages.
 //
-// The names are those of Linux 6.12.124. The tests are in internal/test/e2e/testdata/readers, and TestReaders runs them. On Linux 7.3,
-// each of them fails without its workaround.
+// The names are those of Linux 6.12.124. On Linux 7.3, each race has occurred without its workaround. The tests of races 1 and 2
+// check the workaround, because those races are too rare for a test. TestReaders runs the scripts in internal/test/e2e/testdata/readers.
 //
 // Race 1, the stale page. The last cached page has zeros after the old end. Between b and d, filemap_splice_read finds the new size
 // and the old page, so sendfile(2) and splice(2) deliver zeros in place of the new records. Workaround: the child first opens the file
-// (dropPages), and fuse_open drops the pages because the answer lacks FOPEN_KEEP_CACHE. Test: size_races.py stale-page.
+// (dropPages), and fuse_open drops the pages because the answer lacks FOPEN_KEEP_CACHE. Test: check_cached_pages in sendfile.py.
 //
 // Race 2, the late zeroing. One program is between b and c, while a second one raises the size again and sends the new records. Step c
 // of the first program then overwrites them with zeros, even in a pipe, which refers to the page. Workaround: klogfs can't tell when a
 // program is past c, but the child reports the end of its call. So the child takes each size to the kernel (resize), and other answers
-// wait meanwhile (awaitSize). Test: size_races.py late-zeroing.
+// wait meanwhile (awaitSize). Test: TestOneSizeAtATime.
 //
 // Race 3, the ignored answer. Another answer arrives during the request, such as the one for the child's inotify event in
 // fuse_do_setattr. Step a then keeps the old size, by which fuse_file_llseek and filemap_fault go. So lseek(2) to the end misses the
@@ -39,7 +39,7 @@ import (
 // until the kernel has the size (resize, with touch.CheckSize). Test: check_sizes in events.py.
 //
 // Races 1 and 2 reach sendfile(2) only if fuse_splice_read uses the page cache in spite of FOPEN_DIRECT_IO. In 6.12.124 it doesn't.
-// read(2) is always safe. sendfile.py tests what happens while the child is stuck.
+// read(2) is always safe. check_stopped_child in sendfile.py tests what happens while the child is stuck.
 
 // A program waits for these calls of the child.
 const (

@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"testing"
+	"testing/synctest"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -79,4 +80,27 @@ func TestWatchedNodeIsNotDropped(t *testing.T) {
 	if f.Nodes.drop(foundNode) != 1 {
 		t.Error("the node wasn't dropped after that")
 	}
+}
+
+// TestOneSizeAtATime checks that the child must take each new size to the kernel, and that the next size waits for the end of that call.
+// Otherwise the kernel could overwrite new records with zeros: see race 2 in growing_size.go.
+func TestOneSizeAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := lookUpGrowing(ExactSize)
+		n := f.Nodes.nodes[foundNode].growing
+		first, second := &Request{Growth: ExactSize}, &Request{Growth: ExactSize}
+		if !f.Nodes.noteAnswer(first, n, &fuse.Attr{Size: 8}) {
+			t.Fatal("a program gets a new size before the child")
+		}
+		resizes := make(chan bool, 1)
+		go func() { resizes <- f.Nodes.noteAnswer(second, n, &fuse.Attr{Size: 9}) }()
+		synctest.Wait()
+		if len(resizes) > 0 {
+			t.Error("the second size hasn't waited for the first")
+		}
+		f.Nodes.endResizing(first, n, true)
+		if !<-resizes {
+			t.Error("a program gets the second size before the child")
+		}
+	})
 }
