@@ -61,7 +61,7 @@ var errnos = []struct {
 	{source.ErrTimeout, syscall.ETIMEDOUT},
 	{source.ErrTooFewReplicas, syscall.EAGAIN},
 	{source.ErrDenied, syscall.EACCES},
-	{source.ErrForbidden, syscall.EPERM},
+	{source.ErrPolicy, syscall.EPERM},
 	{source.ErrUnsupported, syscall.ENOTSUP},
 	{source.ErrActiveGroup, syscall.EBUSY},
 	{produce.ErrUnconfirmed, syscall.ECANCELED}, // not EINTR, after which programs write the same again

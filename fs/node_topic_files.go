@@ -3,7 +3,6 @@ package fs
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"path"
 	"strings"
@@ -44,9 +43,6 @@ type wholeTopic struct {
 
 // Name returns the path of its directory.
 func (t wholeTopic) Name() string { return path.Join(tree.TopicsDir, t.TopicPartition().Topic) }
-
-// Identity holds only in this mount.
-func (t wholeTopic) Identity() string { return fmt.Sprint(t.ID()) }
 
 // Refresh does nothing, because a text looks at the logs itself.
 func (wholeTopic) Refresh() error { return nil }

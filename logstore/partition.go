@@ -14,8 +14,8 @@ import (
 
 // Partition is one partition of a topic. All methods may be called by several goroutines at once.
 //
-// Besides the methods that are listed here, it has those of partition.Log (records, offsets, times, the state of the log),
-// view.Views (records as text), produce.Producer and clean.Compactor. Only the store may open, close and drop the log.
+// Besides the methods that are listed here, it has those of produce.Producer, such as Append, those of partition.Log, such as
+// Records, and those of view.Views (records as text) and clean.Compactor. Only the store may open, close and drop the log.
 type Partition struct {
 	*partition.Log
 	*view.Views

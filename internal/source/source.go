@@ -183,8 +183,8 @@ var (
 	ErrDenied = cluster.ErrDenied
 	// ErrUnsupported is returned if the cluster lacks a request.
 	ErrUnsupported = cluster.ErrUnsupported
-	// ErrForbidden is returned if the cluster allows nobody to do something.
-	ErrForbidden = cluster.ErrPolicy
+	// ErrPolicy is returned if the cluster allows nobody to do something.
+	ErrPolicy = cluster.ErrPolicy
 	// ErrActiveGroup is returned for a change of a group's offsets while consumers use them.
 	ErrActiveGroup = cluster.ErrActiveGroup
 	// ErrMembersUnknown is returned for the members of a group in a mounted cluster, or in a mount that serves clients.

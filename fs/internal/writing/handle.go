@@ -33,7 +33,7 @@ type Handle interface {
 	shownSize() (size int64, ok bool, err error)
 }
 
-// handle is what all kinds of Handle have in common. It is the produce.Host of its writer.
+// handle is what all kinds of Handle have in common.
 //
 // Each request that uses the writer takes mu: a write, a close that may end the record, and a value's read, truncate, fsync or lock.
 // So do an ioctl, the deletion of a key, and the unmount. A write holds mu while it waits for a cluster, but nobody holds it for a

@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 
 	"klogfs/internal/backup/restore/logcopy"
@@ -87,6 +88,12 @@ func (c *schemaCheck) needsAllIDs() bool {
 // fillsTarget reports whether the restore adds the backup's schemas to the topic of the cluster's registry.
 func (c *schemaCheck) fillsTarget() bool { return c.source != nil && c.target == c.destination }
 
+// bringsApicurio reports whether Apicurio will have the backup's schemas, and no others.
+func (c *schemaCheck) bringsApicurio() bool {
+	t := c.r.byOldName[apicurioJournal]
+	return c.whole[t] && t.name == apicurioJournal && c.r.Schemas.Registry == nil
+}
+
 // continues reports whether an earlier run has sent records to a topic.
 func (c *schemaCheck) continues(t *topic) bool {
 	earlier := c.journal.Topics[t.name]
@@ -101,8 +108,7 @@ func (c *schemaCheck) adapt(p *part, s logcopy.Survey) logcopy.Survey {
 	if c.whole[p.topic] {
 		s.Since = nil
 	}
-	knowsIDs := c.backup.HasSchemas() || c.target.HasSchemas()
-	if !knowsIDs || p.topic == c.source || p.topic.oldName == apicurioJournal {
+	if p.topic == c.source || p.topic.oldName == apicurioJournal {
 		return s
 	}
 	uses := schemas.NewUses(c.backup, c.target.Topic, p.topic.oldName, c.isSample)
@@ -133,6 +139,9 @@ func (c *schemaCheck) compare(ctx context.Context, restored *schemas.Topic) erro
 	comparison := schemas.Comparison{Backup: c.backup, Registry: c.r.Schemas.Registry}
 	for t, uses := range c.uses {
 		comparison.Add(uses, t.name)
+		if slices.ContainsFunc(uses, (*schemas.Uses).MayHaveUnknownIDs) && !c.bringsApicurio() {
+			c.journal.Remember(replay.UnknownSchemas, t.name) // so the move isn't called exact
+		}
 	}
 	c.uses = nil
 	comparison.Target = c.target.Topic

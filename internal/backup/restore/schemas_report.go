@@ -8,7 +8,6 @@ import (
 	"klogfs/internal/backup/restore/replay"
 	"klogfs/internal/backup/restore/schemas"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/schema/registry"
 	"klogfs/internal/source/status"
 )
 
@@ -59,7 +58,10 @@ func (all findings) topics() string {
 // report warns of the IDs that couldn't be compared, and refuses those with another meaning.
 func (c *schemaCheck) report(all findings) error {
 	isUnknown := func(f *schemas.Finding) bool { return !f.InBackup }
-	c.warnOfUnknown(all.where(isUnknown))
+	if unknown := all.where(isUnknown); unknown != nil {
+		c.r.Warn(fmt.Sprintf("records of %s seem to have schema IDs, which weren't compared with the cluster's, because %s",
+			unknown.topics(), c.whyUnknown(unknown)))
+	}
 	isUnseen := func(f *schemas.Finding) bool { return f.InBackup && f.Err != nil }
 	if unseen := all.where(isUnseen); unseen != nil {
 		c.warnOfUnseen(unseen)
@@ -77,22 +79,6 @@ func (c *schemaCheck) report(all findings) error {
 	}
 	return c.refuse("consumers would misread records, because the cluster's registry has another schema than the backup for "+different.ids(),
 		c.adviseOfDifferent(all)...)
-}
-
-// warnOfUnknown warns of IDs for which the backup has no schema. It also tells a user who has named a registry or its topic
-// if nothing could be compared.
-func (c *schemaCheck) warnOfUnknown(unknown findings) {
-	isAsked := c.r.Schemas.Registry != nil || c.r.Schemas.topic() != registry.DefaultTopic
-	switch {
-	case unknown != nil:
-		c.r.Warn(fmt.Sprintf("records of %s seem to have schema IDs, which weren't compared with the cluster's, because %s",
-			unknown.topics(), c.whyUnknown(unknown)))
-	case isAsked && !c.backup.HasSchemas():
-		c.r.Warn("no schema IDs were compared with the cluster's, because " + c.whyUnknown(nil))
-		for _, t := range c.r.topics {
-			c.journal.Remember(replay.UnknownSchemas, t.name)
-		}
-	}
 }
 
 func (c *schemaCheck) whyUnknown(unknown findings) string {

@@ -136,20 +136,12 @@ func TestSchemaIDsInUse(t *testing.T) {
 	}
 }
 
-// TestBackupWithoutSchemas: the restore says that it has compared nothing, if the cluster's topic has the ID or the user has
-// named a registry or its topic.
+// TestBackupWithoutSchemas: the restore says that it has compared nothing.
 func TestBackupWithoutSchemas(t *testing.T) {
 	t.Parallel()
 	backup := payments(t).closed()
-	newServer(t).restore(backup, attempt{}).warnsOnly()
+	newServer(t).restore(backup, attempt{}).names("schemas", "pay")
 	serverWith(t, stockAs1).restore(backup, attempt{}).warnsOnly("records of pay seem to have schema IDs, which weren't compared")
-
-	var withTopic, withRegistry attempt
-	withTopic.Schemas.Topic = "reg"
-	withRegistry.Schemas.Registry = func(context.Context, schema.ID, string) (*schema.Schema, error) { return nil, schema.ErrNotFound }
-	for _, a := range []attempt{withTopic, withRegistry} {
-		newServer(t).restore(backup, a).warnsOnly("no schema IDs were compared with the cluster's, because the backup has no schemas")
-	}
 }
 
 // TestSchemasOfRegistry: a registry that answers counts, and otherwise its topic.

@@ -2,10 +2,12 @@ package restore_test
 
 import (
 	"encoding/binary"
+	"slices"
 	"testing"
 
 	"klogfs/batch"
 	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 )
 
 // appendValues adds a batch with some values to the topic pay.
@@ -62,4 +64,30 @@ func TestNumbersInOtherPartition(t *testing.T) {
 	b.record("pay-0", 100, noProducer, binary.BigEndian.AppendUint64(nil, 0x190a10f), nil)
 	b.record("pay-1", 100, noProducer, binary.BigEndian.AppendUint64(nil, 5), nil)
 	serverWith(t, stockAs1).restore(b.closed(), onlyPay()).warnsOnly()
+}
+
+// TestUnknownIDsAreNotSeen: the checklist names a topic whose IDs nobody has compared, so that its move isn't called exact.
+func TestUnknownIDsAreNotSeen(t *testing.T) {
+	t.Parallel()
+	long := binary.BigEndian.AppendUint64(nil, 7)
+	for name, test := range map[string]struct {
+		value   []byte
+		headers []batch.RecordHeader
+		want    string
+	}{
+		"Confluent":         {framed(7), nil, "pay"},
+		"Apicurio":          {slices.Concat([]byte{0}, long, []byte{2}), nil, "pay"},
+		"Apicurio's header": {[]byte{2}, []batch.RecordHeader{{Key: []byte("apicurio.value.globalId"), Value: long}}, "pay"},
+		"text":              {[]byte("plain"), nil, ""},
+		"number":            {binary.BigEndian.AppendUint64(nil, 1<<40), nil, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newSource(t, "pay-0")
+			appendRecord(t, b.part("pay-0"), 100, nil, test.value, test.headers...)
+			appendRecord(t, teststore.NewTopic(t, b.Store, "kafkasql-journal", nil), 1, nil, []byte("schema"))
+			backup := b.closed()
+			newServer(t).restore(backup, onlyPay()).names("schemas", test.want)
+			newServer(t).restore(backup, attempt{}).names("schemas", "") // Apicurio's journal comes along
+		})
+	}
 }

@@ -73,6 +73,13 @@ func (a Apicurio) Split(r *batch.Record, data []byte, side string) (f Framed, ok
 	return f, false
 }
 
+// MayHaveID reports whether a side of a record has the form of data with Confluent's or Apicurio's ID. header is that of
+// Confluent for the side. Binary data without an ID can have that form, too.
+func MayHaveID(r *batch.Record, data []byte, side, header string) bool {
+	_, isApicurios := GlobalIDs.Split(r, data, side)
+	return isApicurios || schema.Split(r, data, header, new(schema.Payload)) != nil
+}
+
 // parse returns the zero ID unless b has one.
 func (a Apicurio) parse(b []byte) schema.ID {
 	if len(b) != 8 || binary.BigEndian.Uint64(b) > math.MaxInt32 {

@@ -66,6 +66,9 @@ func (m *Mount) Group(_ context.Context, group string) (map[naming.TopicPartitio
 		all[tp] = groups.Committed{Offset: offset, LeaderEpoch: -1}
 	}
 	if len(all) == 0 {
+		if err := m.checkVersion(); err != nil {
+			return nil, err
+		}
 		if _, err := os.Stat(m.path(tree.GroupsDir)); err != nil { // that must not look as if the group was deleted
 			return nil, fmt.Errorf("%s is no longer mounted: %w", m.name, err)
 		}

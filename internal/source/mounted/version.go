@@ -17,7 +17,8 @@ import (
 // checkVersion returns an error if the mount doesn't have tree.Version. It returns nil if no mount answers, because the
 // caller's next request explains that better.
 //
-// Another klogfs can replace the mount while a command runs. So each change and each poll of a hidden file checks again.
+// Another klogfs can replace the mount while a command runs. So each change checks again, and so does each poll for new
+// records or a status.
 func (m *Mount) checkVersion() error {
 	link := m.path(tree.VersionLink)
 	version, err := os.Readlink(link)

@@ -137,7 +137,7 @@ func (t *picked) add(r *batch.Record) {
 	}
 	t.records = append(t.records, Record{
 		Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasKeyHeader: hasKeyHeader(r),
-		ValueID: id, MayHaveValueID: mayHaveValueID(r), IsBinary: isBinary(r.Value), IsLikeGlue: serde.IsLikeGlue(r.Value),
+		ValueID: id, MayHaveValueID: serde.MayHaveID(r, r.Value, "value", schema.ValueHeader), IsBinary: isBinary(r.Value), IsLikeGlue: serde.IsLikeGlue(r.Value),
 	})
 	t.keyBytes += len(r.Key)
 	for len(t.records) > firstOffsets || t.keyBytes > mostKeyBytes && len(t.records) > 1 {

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/batch"
 	"klogfs/internal/schema"
-	"klogfs/internal/schema/serde"
 	"klogfs/logstore/format"
 )
 
@@ -81,9 +79,4 @@ func isBinary(value []byte) bool {
 	const start = 256
 	isControl := func(c byte) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' }
 	return slices.ContainsFunc(value[:min(len(value), start)], isControl)
-}
-
-func mayHaveValueID(r *batch.Record) bool {
-	_, isApicurios := serde.GlobalIDs.Split(r, r.Value, "value")
-	return isApicurios || schema.Split(r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil
 }

@@ -116,7 +116,7 @@ func (s *Store) DeleteTopic(ctx context.Context, name string) error {
 func (s *Store) DeletePartition(ctx context.Context, tp naming.TopicPartition) error {
 	switch _, err := s.find(ctx, tp.Topic, 1); {
 	case err == nil:
-		return fmt.Errorf("%s: %w: Kafka deletes only whole topics: use rmdir topics/%s", tp, source.ErrForbidden, tp.Topic)
+		return fmt.Errorf("%s: %w: Kafka deletes only whole topics: use rmdir topics/%s", tp, source.ErrPolicy, tp.Topic)
 	case tp.Partition != 0 || !errors.Is(err, logstore.ErrUnknownTopic):
 		return err
 	}

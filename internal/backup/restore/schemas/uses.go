@@ -6,6 +6,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/backup/restore/logcopy"
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 )
 
 // A sample has the batches in the first sampleStart bytes. Then their distance grows up to sampleDistance.
@@ -14,7 +15,10 @@ const sampleStart, sampleDistance = 16 << 10, 64 << 20
 // The indexes of the two sides of a record.
 const values, keys = 0, 1
 
-var headers = [2]string{values: schema.ValueHeader, keys: schema.KeyHeader}
+var (
+	sideNames = [2]string{values: "value", keys: "key"}
+	headers   = [2]string{values: schema.ValueHeader, keys: schema.KeyHeader}
+)
 
 // Use is an ID in keys, or else in values.
 type Use struct {
@@ -28,6 +32,8 @@ type tally struct {
 	known, doubtful map[Use]bool
 	// hasNumbers is set for a side if no schema explains some data with the size of a number.
 	hasNumbers [2]bool
+	// mayHaveUnknown is set if no schema explains some other data that has the form for an ID.
+	mayHaveUnknown bool
 }
 
 func newTally() *tally { return &tally{known: map[Use]bool{}, doubtful: map[Use]bool{}} }
@@ -35,6 +41,7 @@ func newTally() *tally { return &tally{known: map[Use]bool{}, doubtful: map[Use]
 func (t *tally) merge(other *tally) {
 	maps.Copy(t.known, other.known)
 	maps.Copy(t.doubtful, other.doubtful)
+	t.mayHaveUnknown = t.mayHaveUnknown || other.mayHaveUnknown
 	for side := range t.hasNumbers {
 		t.hasNumbers[side] = t.hasNumbers[side] || other.hasNumbers[side]
 	}
@@ -114,9 +121,12 @@ func (u *Uses) End(producer int64, selected bool) {
 func (u *Uses) addRecord(t *tally, r *batch.Record) {
 	hasID := schema.HasID(r)
 	for side, data := range [2][]byte{values: r.Value, keys: r.Key} {
-		isExplained := hasID && u.addSide(t, side, r, data)
-		if !isExplained && len(data) == longSize {
+		switch {
+		case hasID && u.addSide(t, side, r, data):
+		case len(data) == longSize:
 			t.hasNumbers[side] = true
+		case !t.mayHaveUnknown:
+			t.mayHaveUnknown = serde.MayHaveID(r, data, sideNames[side], headers[side])
 		}
 	}
 }
@@ -154,3 +164,6 @@ func (u *Uses) judge(t *tally, use Use, data []byte, p *schema.Payload) evidence
 
 // HasIDs reports whether an ID was found that isn't doubtful.
 func (u *Uses) HasIDs() bool { return len(u.selected.known) > 0 }
+
+// MayHaveUnknownIDs reports whether some records may have an ID for which neither side has a schema.
+func (u *Uses) MayHaveUnknownIDs() bool { return u.selected.mayHaveUnknown }
