@@ -32,6 +32,7 @@ func readPlan(c *cli.Context, p *reset.Plan, groups []string) error {
 		selected[group] = true
 	}
 	others := 0
+	given := map[planKey]int64{}
 	for _, row := range rows {
 		if isBlankOrHeader(row.fields) {
 			continue
@@ -44,12 +45,19 @@ func readPlan(c *cli.Context, p *reset.Plan, groups []string) error {
 			others++
 			continue
 		}
+		if earlier, found := given[r.planKey]; found && earlier != r.offset {
+			return usage("%s: line %d: an earlier line has the offset %d for %s: remove one of them", name, row.line, earlier, r.tp)
+		}
+		given[r.planKey] = r.offset
 		if _, err := p.Source.Topic(c.Context, r.tp.Topic); err != nil {
 			return fmt.Errorf("%s: line %d: %w", name, row.line, explainTopic(c, p.Source, r.tp.Topic, err))
 		}
 		if err := p.AddOffset(c.Context, r.group, r.tp, r.offset); err != nil {
 			return fmt.Errorf("%s: line %d: %w", name, row.line, err)
 		}
+	}
+	if len(p.Offsets) == 0 && others > 0 {
+		return usage("%s has offsets only for other groups: compare its first column with --group, also for spaces", name)
 	}
 	if len(p.Offsets) == 0 || others > 0 {
 		found := usertext.Count(len(p.Offsets), "selected group", "selected groups")
@@ -83,9 +91,13 @@ func isBlankOrHeader(row []string) bool {
 	return strings.Trim(joined, ",") == "" || joined == "topic,partition,offset" || joined == "group,topic,partition,offset"
 }
 
+type planKey struct {
+	group string
+	tp    naming.TopicPartition
+}
+
 type planRow struct {
-	group  string
-	tp     naming.TopicPartition
+	planKey
 	offset int64
 }
 

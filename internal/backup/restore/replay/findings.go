@@ -25,7 +25,9 @@ var findingItems = map[Finding]checklist.Item{
 	AcceptedLoss:  {Kind: checklist.Differs, Text: "--accept-loss has passed over lost records or tombstones of %s"},
 	SkippedDamage: {Kind: checklist.Differs, Text: "--on-corrupt skip has passed over damage in %s"},
 	UnknownSchemas: {
-		Kind: checklist.Unseen, Text: "whether the target's registry has the right schemas for %s: it wasn't known to when their records were sent",
+		Kind: checklist.Unseen,
+		Text: "whether the target's registry has the right schemas for %s, because the restore couldn't confirm all IDs when it sent " +
+			"the records: compare the schemas of both registries; if the backup has them, name their topic with --schemas-topic",
 	},
 	otherProducers: {
 		Kind: checklist.Differs,
