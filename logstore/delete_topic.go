@@ -143,7 +143,7 @@ func (s *Store) hide(name string, record layout.Topic, parts []*Partition) {
 // drop closes partitions that are no longer in the catalog.
 func (s *Store) drop(parts []*Partition) {
 	for _, p := range parts {
-		if err := p.Log.Drop(); err != nil {
+		if err := p.Drop(); err != nil {
 			p.Env.Log.Warn("can't close a deleted partition", slog.Any("cause", err))
 		}
 		if p.Env.Own {

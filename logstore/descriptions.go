@@ -70,13 +70,13 @@ func (s *Store) openMetadata() {
 			continue
 		}
 		p := s.restorePartition(tp, dir, info.Inode)
-		p.Log.Open()
+		p.Open()
 		if d.metadata == nil || p.EndOffset() > d.metadata.EndOffset() {
 			p, d.metadata = d.metadata, p
 			d.assignments = metalog.NewAssignments(d.metadata.Log)
 		}
 		if p != nil {
-			_ = p.Log.Close() // it was only read
+			_ = p.Close() // it was only read
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (d *descriptions) close() error {
 	if d.metadata == nil {
 		return nil
 	}
-	return d.metadata.Log.Close()
+	return d.metadata.Close()
 }
 
 // assignment returns what the metadata log tells about a topic, or nil.

@@ -58,7 +58,7 @@ func (p *Partition) wasRecreated(inode uint64) bool {
 // close saves the text indexes of the log and closes it.
 func (p *Partition) close() error {
 	_ = p.SaveTexts() // the text can be measured again
-	return p.Log.Close()
+	return p.Close()
 }
 
 // Status describes the current state of the partition.

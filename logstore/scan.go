@@ -248,7 +248,7 @@ func (s *Store) refreshDir(d *logdir.Dir) error {
 		return err
 	}
 	for _, p := range added {
-		p.Log.Open()
+		p.Open()
 		s.catalog.add(p)
 	}
 	d.Listing.Done(modified, begun)

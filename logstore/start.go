@@ -216,7 +216,7 @@ func (s *Store) openPartitions() {
 	for _, p := range slices.Concat(s.catalog.partitionsOf(naming.GroupsTopic), s.withoutGroups()) {
 		if !p.IsReady() {
 			g.Go(func() error {
-				p.Log.Open() // the partition remembers an error
+				p.Open() // the partition remembers an error
 				return nil
 			})
 		}

@@ -82,7 +82,7 @@ func (s *Store) twinsByID(d *logdir.Dir) (all []twins) {
 	if metadata == nil {
 		return nil
 	}
-	metadata.Log.Open()
+	metadata.Open()
 	topics, err := broker.clusterConfigs.Topics(metadata.Log)
 	s.conditions.Report(s.log, slog.LevelWarn, "the cluster's metadata log can't be read", err)
 	for _, p := range broker.catalog.all() {

@@ -10,8 +10,13 @@ import (
 // A cluster doesn't say why a log start offset has risen. A deletion is early if one of the topic's recent retentions would still
 // keep a deleted record. A mirror sets such records aside, and a later round of a restore lists them.
 
-// The results of KeptSince if a retention keeps all records, and if it may delete all.
-const AllKept, NoneKept = -1, math.MaxInt64
+// Special results of KeptSince.
+const (
+	// AllKept means that a retention keeps all records.
+	AllKept = -1
+	// NoneKept means that it may delete all.
+	NoneKept = math.MaxInt64
+)
 
 // KeptSince returns the timestamp from which on a retention keeps the records that are followed by some bytes.
 func KeptSince(r layout.Retention, bytes int64, now time.Time) int64 {

@@ -226,6 +226,6 @@ func (c *conn) mayBeForOtherReplica(tp naming.TopicPartition, commit groups.Comm
 	if err != nil {
 		return true
 	}
-	topic, _ := p.Log.Shared.Topic(naming.GroupsTopic)
+	topic, _ := p.Shared.Topic(naming.GroupsTopic)
 	return topic.Adopted && commit.Timestamp < c.started.UnixMilli()
 }

@@ -1,4 +1,6 @@
 // Package lru has caches that drop what was used least recently.
+//
+//nolint:revive // Cache documents these methods
 package lru
 
 import (

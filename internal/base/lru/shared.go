@@ -1,3 +1,4 @@
+//nolint:revive // Cache documents these methods
 package lru
 
 import "sync"
