@@ -8,8 +8,8 @@ import (
 
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source/local"
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 )
 
 var noRequests = kernel.New(fuse.NewDefaultRawFileSystem(), nil, kernel.Options{}).Metrics.Collect

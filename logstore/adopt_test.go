@@ -15,12 +15,12 @@ import (
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

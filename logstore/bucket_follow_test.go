@@ -8,9 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 )
 
 // movingBucket shows a series of states. It may move to the next one before any call.

@@ -11,10 +11,10 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/partition"
 )

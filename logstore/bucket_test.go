@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/inbucket"
 	"klogfs/logstore/layout"
 )

@@ -9,10 +9,10 @@ import (
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

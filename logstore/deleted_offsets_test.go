@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )

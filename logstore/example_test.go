@@ -5,8 +5,8 @@ import (
 	"log"
 	"os"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 )
 
 // A program opens a store, creates a topic, appends records, and reads them.

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"klogfs/internal/base/system"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/logdir"
 )
 

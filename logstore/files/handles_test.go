@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

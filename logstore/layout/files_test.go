@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 )
 
 func check(t *testing.T, errs ...error) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk/memdisk"
 )
 
 func TestMarker(t *testing.T) {

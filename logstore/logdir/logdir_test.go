@@ -13,7 +13,7 @@ import (
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }

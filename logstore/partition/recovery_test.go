@@ -12,8 +12,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

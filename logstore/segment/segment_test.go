@@ -7,9 +7,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

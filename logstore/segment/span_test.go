@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 )
 
 func TestSpanAndPositionAfter(t *testing.T) {

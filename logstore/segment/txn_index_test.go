@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"klogfs/index"
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

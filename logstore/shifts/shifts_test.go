@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 )
 
 // A list stays short, and a view whose records have shifted never gets back an earlier number.

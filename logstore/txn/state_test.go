@@ -12,9 +12,9 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

@@ -11,8 +11,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/txn"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/txn"
 )

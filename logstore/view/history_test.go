@@ -9,8 +9,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/txn"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"

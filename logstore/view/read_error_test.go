@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/batch"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/clean"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/txn"
 )

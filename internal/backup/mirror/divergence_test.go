@@ -9,8 +9,8 @@ import (
 
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

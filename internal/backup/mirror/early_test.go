@@ -14,10 +14,10 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -17,9 +17,9 @@ import (
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/txn"
 )

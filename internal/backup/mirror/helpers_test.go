@@ -14,11 +14,11 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/txn"
 )

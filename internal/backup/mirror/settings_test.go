@@ -14,7 +14,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/test/memdisk"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

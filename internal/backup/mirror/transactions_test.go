@@ -8,8 +8,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

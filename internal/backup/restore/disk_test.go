@@ -17,10 +17,10 @@ import (
 	"klogfs/internal/serve"
 	sources "klogfs/internal/source"
 	"klogfs/internal/source/open"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )

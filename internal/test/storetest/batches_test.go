@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

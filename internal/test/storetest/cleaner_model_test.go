@@ -11,12 +11,12 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk/memdisk"
 )
 
 // modelRecord is a record that was appended.

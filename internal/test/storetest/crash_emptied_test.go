@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 

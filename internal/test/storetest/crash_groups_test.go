@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 )
 
 // TestCommitsAfterCrash: if a log loses records that a group has read, the committed offset is

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"testing"
 
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk/memdisk"
 )
 
 // TestFaultAtEveryCall makes one call of the disk fail, at each position and in several ways. No

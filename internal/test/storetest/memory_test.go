@@ -12,10 +12,10 @@ import (
 	"weak"
 
 	"klogfs/batch"
-	"klogfs/internal/test/memdisk"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"

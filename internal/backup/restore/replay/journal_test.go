@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/memdisk"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 
