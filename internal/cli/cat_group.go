@@ -5,14 +5,17 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 func checkGroupFlag(c *cli.Context) error {
@@ -41,7 +44,9 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	}
 	name := c.String("group")
 	offsets, err := source.CommittedOffsets(c.Context, s, name)
-	warnOfDamagedCommits(c, s)
+	if err := checkCommitsAreIntact(c, s, name); err != nil {
+		return err
+	}
 	switch isNew := errors.Is(err, groups.ErrUnknownGroup); {
 	case isNew && !commits(c):
 		return unknownGroup(c, s, name)
@@ -57,21 +62,27 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	return nil
 }
 
-// warnOfDamagedCommits is called after the commits were read, which passes over damaged batches.
-func warnOfDamagedCommits(c *cli.Context, s source.Source) {
+// checkCommitsAreIntact is called after the commits were read, which passes over damaged batches. From an older commit, the
+// group would get records again.
+func checkCommitsAreIntact(c *cli.Context, s source.Source, group string) error {
 	keeper, ok := s.(source.Keeper)
-	if !ok || len(s.Info().LogDirs) == 0 {
-		return
+	if !ok || len(s.Info().LogDirs) == 0 || c.Bool("accept-loss") {
+		return nil
 	}
 	logs, err := keeper.LogSizes(func(topic string) bool { return topic == naming.GroupsTopic })
 	if err != nil {
-		warn(c, "can't tell whether %s is damaged: %v", naming.GroupsTopic, err)
+		return fmt.Errorf("look for damage in %s: %w", naming.GroupsTopic, err)
 	}
+	// If the source has only some of the partitions, any of them may be the group's.
+	count := int32(len(logs))
+	isPartial := isBrokerDisk(s) || slices.ContainsFunc(logs, func(log partition.Status) bool { return log.Partition >= count })
 	for _, log := range logs {
-		if log.CorruptBatches > 0 {
-			warn(c, "%s-%d has damaged batches, so the group's newest commits may be missing", log.Topic, log.Partition)
+		if log.CorruptBatches > 0 && (isPartial || log.Partition == coordinator.PartitionFor(group, count)) {
+			return fmt.Errorf("group %q: %w, because %s-%d is damaged: give --accept-loss to use the commits that are left, "+
+				"or run klogfs recover --discard-corrupt on a store", group, groups.ErrMissingCommits, log.Topic, log.Partition)
 		}
 	}
+	return nil
 }
 
 func unknownGroup(c *cli.Context, s source.Source, name string) error {
