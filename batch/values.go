@@ -79,12 +79,12 @@ func firstDelta(base, from int64) int64 {
 }
 
 // AppendValuesUntil appends the values of the next records, each with a newline, and returns their number. It stops before a
-// record that is later than a timestamp. It is faster than Next, but may stop before any other record, too: the caller goes
-// on with Next, which also finds any damage.
-func (rs *Records) AppendValuesUntil(dst []byte, timestamp int64) (_ []byte, count int) {
+// record that is later than a timestamp, and once dst has the length full. It is faster than Next, but may stop before any other
+// record, too: the caller goes on with Next, which also finds any damage.
+func (rs *Records) AppendValuesUntil(dst []byte, timestamp int64, full int) (_ []byte, count int) {
 	b, at, last := rs.b, rs.at, int(rs.last)
 	most := int(rs.Header.LastOffsetDelta)
-	for left := int(rs.Header.Count - rs.seen); count < left; count++ {
+	for left := int(rs.Header.Count - rs.seen); count < left && len(dst) < full; count++ {
 		size, p := shortVarint(b, at)
 		end := p + size
 		timestampDelta, p := shortVarint(b, p+1)

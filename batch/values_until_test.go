@@ -41,7 +41,7 @@ func compareValuesUntil(rs *Records, until int64) (taken int, _ error) {
 	slow := rs.Clone()
 	var got, want Record
 	for more := true; more; {
-		text, count := fast.AppendValuesUntil([]byte("before\n"), until)
+		text, count := fast.AppendValuesUntil([]byte("before\n"), until, math.MaxInt)
 		taken += count
 		wantText := "before\n"
 		for range count {

@@ -8,7 +8,7 @@
 //
 // The mount:
 //
-//	mount.go           mounting, options, unmounting; with mountpoint.go and fusermount.go
+//	mount.go           mounting, options, unmounting; with mountpoint.go, fusermount.go and descriptor.go
 //	writing.go         what package writing needs from it
 //	errno.go           errors as errnos; errors_file.go and removals.go tell the user more
 //	late.go            waiting for what was just closed; abandon.go: leaving a wait behind
@@ -32,7 +32,7 @@
 //	  node_view.go       values and other views; view_lookup.go has their nodes, and view_inode.go their numbers
 //	  view_size.go       their sizes, with measuring.go and measuring_budget.go; in a cluster, view_round_trips.go and view_pages.go
 //	  view_tail.go       the nodes that tail gets; view_splice.go: making cat use read(2)
-//	  view_outage.go     their stat while a registry is unavailable
+//	  view_end.go        their end of file; view_outage.go: their stat while a source is unavailable
 //	  events.go          inotify events for open views; events_start.go: whether a mount can make them
 //	  node_follow.go     new records
 //	  node_offset.go     records by offset, with xattr.go; node_time.go: by time; node_range.go: ranges of both

@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/admission"
+	"klogfs/internal/source/selected"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
@@ -47,6 +48,7 @@ var errnos = []struct {
 	{admission.ErrRefused, syscall.EINVAL},
 	{partition.ErrNotDeletable, syscall.EPERM},
 	{errNeedsAllowDelete, syscall.EPERM},
+	{selected.ErrNotSelected, syscall.EPERM},
 	{layout.ErrDeleted, syscall.ESTALE},
 	{partition.ErrOffline, syscall.EIO},
 	{partition.ErrLost, syscall.EIO},

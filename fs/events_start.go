@@ -32,6 +32,8 @@ func RunChild(stdin io.Reader, stdout io.Writer) error {
 // checkEvents returns the reason if the mount won't be able to make events.
 func (m *Mount) checkEvents() error {
 	switch {
+	case m.isHandedOver:
+		return errors.New("a mount that another process has made gets no events")
 	case !m.opts.StartsChild || m.can.KnownEnd == nil:
 		return errors.New("only the command klogfs mount makes events")
 	case !m.store.Writable() && !mountsItself():

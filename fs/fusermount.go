@@ -105,7 +105,11 @@ func CheckAllowOther() error {
 
 // mountError explains why mounting failed. fusermount3 prints the reason to standard error, and
 // go-fuse returns only its exit code.
-func mountError(point string, err error) error {
+func (m *Mount) mountError(err error) error {
+	point := m.point
+	if m.isHandedOver {
+		return fmt.Errorf("serve %s: %w: it must be mounted first, and a descriptor can serve only once", point, err)
+	}
 	if os.Geteuid() == 0 {
 		return fmt.Errorf("mount on %s: %w", point, err)
 	}

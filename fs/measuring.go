@@ -30,7 +30,7 @@ var (
 
 // listedLimit returns how much is measured of a topic whose size is only shown. The sources have the same limits for a partition.
 func (m *Mount) listedLimit() limit {
-	if m.info.Slow() || m.isBucket {
+	if m.isRemote() {
 		return limit{bytes: 1 << 20, isOptional: true}
 	}
 	return limit{bytes: 64 << 20, isOptional: true}
@@ -41,8 +41,9 @@ const longWait = time.Second
 
 // limit is how many bytes of a log one request may have measured.
 type limit struct {
-	bytes      int64
-	fromBudget bool
+	bytes int64
+	// budget, unless it is nil, pays for them. It has the same size.
+	budget *budget
 	// isOptional is set if an estimate does no harm.
 	isOptional bool
 }
@@ -56,7 +57,8 @@ type measuring struct {
 
 	mu      sync.Mutex
 	running map[measuredView]*measurement
-	budget  budget
+	// These are for the views of partitions and of topics.
+	budget, topicBudget budget
 	// warned has the programs that the log has named because they got an estimate.
 	warned []string
 }
@@ -127,7 +129,7 @@ func (m *Mount) joinMeasurement(view measuredView, wanted tree.Measurement, most
 	case wanted.LogBytes > most.bytes && most.isOptional:
 		return nil
 	case wanted.LogBytes > most.bytes,
-		running == nil && most.fromBudget && !all.budget.spend(view, wanted.LogBytes, all.limits.budget, time.Now()):
+		running == nil && most.budget != nil && !most.budget.spend(view, wanted.LogBytes, most.bytes, time.Now()):
 		m.warnOfEstimate(&measurement{Measurement: wanted})
 		return nil
 	case running == nil:
@@ -149,6 +151,7 @@ func (m *Mount) leaveMeasurement(view measuredView, running *measurement, err er
 	all.mu.Lock()
 	if err == nil && view.by.Reach == 0 {
 		all.budget.used(view)
+		all.topicBudget.used(view)
 	}
 	running.Waiting--
 	last := running.Waiting == 0

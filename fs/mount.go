@@ -87,6 +87,8 @@ type Mount struct {
 	nodes    versions
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
+	// isHandedOver is set if another process has made the mount.
+	isHandedOver bool
 	// measuring, lastOpened and openViews are for the attributes of views.
 	measuring  measuring
 	lastOpened lastOpened
@@ -126,6 +128,11 @@ func New(store source.Store, mountPoint string, opts Options) (*Mount, error) {
 		return nil, fmt.Errorf("create mount point: %w", err)
 	}
 	m := &Mount{store: store, opts: opts, log: opts.Log, point: point, started: time.Now(), noPassthrough: map[string]bool{}, removed: removals{log: opts.Log}}
+	m.isHandedOver = IsHandedOver(point)
+	if m.isHandedOver {
+		m.opts.StartsChild = false
+		caller.HideAll()
+	}
 	m.can = store.Abilities()
 	m.info = m.store.Info()
 	m.isBucket = slices.ContainsFunc(store.LogDirs(), location.IsBucket)
@@ -142,7 +149,7 @@ func New(store source.Store, mountPoint string, opts Options) (*Mount, error) {
 		IsCluster: m.info.Slow(), IsBucket: m.isBucket, Panicked: m.panicked, Log: m.log,
 	})
 	m.measuring.limits = diskLimits
-	if m.info.Slow() || m.isBucket {
+	if m.isRemote() {
 		m.measuring.limits = networkLimits
 	}
 	m.topicTexts = m.newTopicTexts()
@@ -151,7 +158,7 @@ func New(store source.Store, mountPoint string, opts Options) (*Mount, error) {
 	addFusermountToPath()
 	noEvents, err := m.mountServer()
 	if err != nil {
-		return nil, mountError(point, err)
+		return nil, m.mountError(err)
 	}
 	m.stopWatching = func() {}
 	if m.can.AfterTopicChange != nil {
@@ -168,6 +175,9 @@ func New(store source.Store, mountPoint string, opts Options) (*Mount, error) {
 	go m.server.Serve()
 	return m, err
 }
+
+// isRemote reports whether records must be downloaded.
+func (m *Mount) isRemote() bool { return m.info.Slow() || m.isBucket }
 
 // mayWrite reports whether the caller may write to writable files. It decides like the kernel, by
 // owner, group and umask.
@@ -205,7 +215,7 @@ func (m *Mount) mountOptions() *fuse.MountOptions {
 		AllowOther: m.opts.AllowOther, Options: options, Name: "klogfs",
 		// FsName is shown by df and mount.
 		FsName:   m.store.Name(),
-		MaxWrite: optimalIO, MaxBackground: 64, DirectMount: true, PanicHandler: m.panicked,
+		MaxWrite: optimalIO, MaxBackground: 64, DirectMount: !m.isHandedOver, PanicHandler: m.panicked,
 		Debug: m.opts.Debug, Logger: slog.NewLogLogger(m.log.Handler(), slog.LevelInfo),
 		// Listing a directory with millions of entries must not look up each one.
 		DisableReadDirPlus:   true,

@@ -102,6 +102,9 @@ func CheckMountPoint(path string, logDirs []string) (string, error) {
 	if err := system.CheckMount(); err != nil {
 		return "", err
 	}
+	if fd, ok := descriptorOf(path); ok {
+		return path, checkDescriptor(path, fd)
+	}
 	if err := checkFUSE(); err != nil {
 		return "", err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"strings"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -156,7 +155,7 @@ func (n *dirNode) Link(context.Context, gofs.InodeEmbedder, string, *fuse.EntryO
 
 // Rename refuses.
 func (n *dirNode) Rename(_ context.Context, name string, _ gofs.InodeEmbedder, _ string, _ uint32) syscall.Errno {
-	if stem, _, _ := strings.Cut(name, "."); stem == "write" {
+	if isWriter(name) {
 		return n.refuse(n.pathOf(name), errNoRotation)
 	}
 	return n.denied()

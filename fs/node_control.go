@@ -33,7 +33,7 @@ func (n *rootNode) enterControl(ctx context.Context, out *fuse.EntryOut) (*gofs.
 		if err := check(ctx, pass); err != nil {
 			return err
 		}
-		return kernel.UntilTerminated(ctx, func(ctx context.Context) error { return n.m.can.Keeper.RunPass(ctx, pass) })
+		return kernel.UntilTerminated(ctx, func(ctx context.Context) error { return n.m.can.RunPass(ctx, pass) })
 	}
 	f := newCommandNode(n.m, "run", run)
 	f.check = check
@@ -51,7 +51,7 @@ func (h *sizesHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Re
 	if off > 0 {
 		return slice(nil, dest, 0), 0
 	}
-	bytes, err := abandonable(ctx, h.m, h.m.can.Keeper.MeasureSizes)
+	bytes, err := abandonable(ctx, h.m, h.m.can.MeasureSizes)
 	if err != nil {
 		return nil, h.m.errno("measure", tree.SizesFile, err)
 	}

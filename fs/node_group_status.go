@@ -45,7 +45,7 @@ type groupStatusNode struct {
 // Getattr returns the attributes. Behind a network, programs that only show the size, such as ls, get an estimate.
 func (n *groupStatusNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	const estimate = 1 << 20
-	isCostly := n.made.Load() == nil && (n.m.info.Slow() || n.m.isBucket)
+	isCostly := n.made.Load() == nil && n.m.isRemote()
 	if isCostly && !n.m.opts.ExactSizes && kernel.Thread(ctx).Program().Use == caller.Lists {
 		n.m.fileAttr(&out.Attr, estimate, time.Now())
 		return 0

@@ -127,7 +127,7 @@ func parseOffset(s string) (int64, bool) {
 	return offset, err == nil && offset >= 0 && strconv.FormatInt(offset, 10) == s
 }
 
-// Readdir lists the newest offsets, up to the mount's limit.
+// Readdir lists the newest offsets, up to the mount's limit, and the older ones as a range.
 func (n *offsetsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	if err := n.m.refresh(ctx, n.p); err != nil {
 		return nil, n.m.errno("list", n.p.Name(), err)
@@ -139,16 +139,22 @@ func (n *offsetsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errn
 	if err != nil {
 		return nil, n.m.errno("list", n.p.Name(), err)
 	}
-	d := &offsetStream{n: n, from: from, request: ctx}
+	start, err := n.p.NewestOffsets(ctx, 0)
+	if err != nil {
+		return nil, n.m.errno("list", n.p.Name(), err)
+	}
+	d := &offsetStream{n: n, from: from, hasOlder: start < from, request: ctx}
 	d.start(0, from)
 	return d, 0
 }
 
-// offsetStream lists the links to the first and the last record, and then the offsets, while the
+// offsetStream lists the links to the first and the last record, the range of the older records, and then the offsets, while the
 // directory is read.
 type offsetStream struct {
-	n       *offsetsNode
-	from    int64 // first listed offset
+	n        *offsetsNode
+	from     int64 // first listed offset
+	hasOlder bool
+	// links also has the range.
 	links   []fuse.DirEntry
 	offsets source.Offsets
 	more    bool
@@ -159,7 +165,7 @@ type offsetStream struct {
 func (d *offsetStream) setRequest(ctx context.Context) { d.request = ctx }
 
 // firstOffset is the listing position of offset 0, after the links.
-const firstOffset = 2
+const firstOffset = 3
 
 // start starts the listing. It skips some of the links, and then lists the offsets from a given
 // one.
@@ -167,18 +173,22 @@ func (d *offsetStream) start(links int, from int64) {
 	d.offsets = d.n.p.Offsets(from)
 	d.advance()
 	d.links = nil
-	if !d.more {
+	if !d.more && !d.hasOlder {
 		return
 	}
-	id := d.n.p.ID()
-	all := [firstOffset]fuse.DirEntry{
-		entry(nameEarliest, inode(syscall.S_IFLNK, id, kindEarliest, 0)),
-		entry(nameLatest, inode(syscall.S_IFLNK, id, kindLatest, 0)),
+	p := d.n.p
+	all := []fuse.DirEntry{
+		entry(nameEarliest, inode(syscall.S_IFLNK, p.ID(), kindEarliest, 0)),
+		entry(nameLatest, inode(syscall.S_IFLNK, p.ID(), kindLatest, 0)),
+	}
+	if d.hasOlder { // copies take it along, and the dots keep it out of a shell's *
+		name := rangeSign + strconv.FormatInt(d.from, 10)
+		all = append(all, entry(name, d.n.m.viewNumber(p, kindRange, p.Name()+"/offset/"+name).id(0)))
 	}
 	for i := range all {
 		all[i].Off = uint64(i) + 1
 	}
-	d.links = all[links:]
+	d.links = all[min(links, len(all)):]
 }
 
 func (d *offsetStream) advance() { d.more = d.offsets.Next(d.request) }

@@ -3,6 +3,7 @@ package fs
 import (
 	"context"
 	"strconv"
+	"strings"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -119,6 +120,12 @@ func (n *partitionNode) has(k kind) bool {
 	return k != kindSegments || hasFiles
 }
 
+// isWriter reports whether a name is that of a file that produces.
+func isWriter(name string) bool {
+	stem, _, _ := strings.Cut(name, ".")
+	return stem == tree.LinesFile
+}
+
 // isPartitionEntry reports whether partition directories have an entry with this name.
 func isPartitionEntry(name string) bool {
 	if _, ok := followFormats[name]; ok || name == tree.NewestFile || name == schema.Dir {
@@ -138,7 +145,7 @@ func (n *partitionNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno)
 	for _, e := range partitionEntries {
 		if _, ok := viewFormats[e.kind]; ok {
 			entries = append(entries, entry(e.name, n.m.viewNumber(n.p, e.kind, n.p.Name()+"/"+e.name).id(0)))
-		} else if n.has(e.kind) {
+		} else if n.has(e.kind) && (n.m.store.Writable() || !isWriter(e.name)) {
 			entries = append(entries, entry(e.name, n.id(e.mode, e.kind)))
 		}
 	}

@@ -61,6 +61,21 @@ func (n *rawNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (
 	return n.enterDir(ctx, dir, inode(syscall.S_IFDIR, p.ID(), kindRawPartition, 0), out), 0
 }
 
+// hasWholeRaw reports whether raw/ can be listed.
+func (m *Mount) hasWholeRaw() bool { return m.can.Raw != nil && !m.info.IsSelection }
+
+var errPartialRaw = errors.New("the mount shows only some topics, so a copy of raw/ would be no backup; " +
+	"mount without --topic and --exclude, or copy the segments/ of a partition")
+
+// Opendir fails for some topics. With an empty listing, rsync --delete would empty an earlier copy.
+func (n *rawNode) Opendir(context.Context) syscall.Errno {
+	if n.m.hasWholeRaw() {
+		return 0
+	}
+	n.m.refused(tree.RawDir, errPartialRaw)
+	return syscall.EPERM
+}
+
 // Readdir lists the log directory.
 func (n *rawNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	var entries []fuse.DirEntry

@@ -64,14 +64,18 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		}
 	case tree.GroupsDir:
 		return n.enterDir(ctx, &groupsNode{dirNode{node: node{m: n.m}}}, idGroups, out), 0
+	case tree.GapsFile:
+		if n.m.info.IsSelection && n.m.can.Gaps != nil {
+			return n.enterReport(ctx, idRawRoot(name), func(ctx context.Context) (any, error) { return n.m.can.Gaps(ctx) }, out)
+		}
 	case tree.ControlFile:
-		if n.m.can.Keeper != nil {
+		if n.m.can.RunPass != nil {
 			return n.enterControl(ctx, out)
 		}
 	case tree.RequestFile:
 		return n.enterTopicRequest(ctx, out)
 	case tree.SizesFile:
-		if n.m.can.Keeper != nil {
+		if n.m.can.MeasureSizes != nil {
 			return n.enterQuery(ctx, idSizes, func(context.Context) (gofs.FileHandle, error) { return &sizesHandle{n.m}, nil }, out)
 		}
 	case tree.TopicsDir:
@@ -102,10 +106,10 @@ func (m *Mount) partition(ctx context.Context, name string) (source.Partition, s
 // Readdir lists the root.
 func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	entries := []fuse.DirEntry{entry(nameReadme, idReadme), entry(tree.StatusFile, idRootStatus), entry(tree.ErrorsFile, idErrors), entry(nameMetrics, idMetrics)}
-	if n.m.can.Keeper != nil {
+	if n.m.can.RunPass != nil && n.m.store.Writable() {
 		entries = append(entries, entry(tree.ControlFile, idControl))
 	}
-	if n.m.can.Raw != nil {
+	if n.m.hasWholeRaw() {
 		entries = append(entries, entry(tree.RawDir, idRaw))
 	}
 	entries = append(entries, entry(tree.TopicsDir, idTopics), entry(tree.GroupsDir, idGroups))

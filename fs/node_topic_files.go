@@ -19,8 +19,6 @@ import (
 	"klogfs/logstore/view"
 )
 
-// The files that read all partitions of a topic aren't listed: programs that copy or search a tree would read each record once more.
-
 // newTopicTexts returns nil if the store can't show whole topics.
 func (m *Mount) newTopicTexts() *topictext.Texts {
 	if m.can.WholeTopics == nil {
@@ -85,6 +83,22 @@ func (n *topicNode) enterReader(ctx context.Context, name string, out *fuse.Entr
 		}
 	}
 	return nil, syscall.ENOENT
+}
+
+// readerEntries returns the entries of the views and of the directory time.
+func (n *topicNode) readerEntries() (entries []fuse.DirEntry) {
+	if n.m.topicTexts == nil {
+		return nil
+	}
+	topic := wholeTopic{n.first, n.m}
+	for _, e := range partitionEntries {
+		if _, isView := viewFormats[e.kind]; isView {
+			entries = append(entries, entry(e.name, n.m.viewNumber(n.first, e.kind, topic.Name()+"/"+e.name).id(0)))
+		} else if e.kind == kindTimes {
+			entries = append(entries, entry(e.name, topic.id(syscall.S_IFDIR, kindTimes)))
+		}
+	}
+	return entries
 }
 
 // topicTimesNode is time/ of a topic. It has only ranges, because each partition has its own offset for a time.

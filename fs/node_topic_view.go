@@ -103,16 +103,16 @@ func (n *topicViewNode) keepForNextOpen(thread caller.ID, text *topictext.Text) 
 	time.AfterFunc(sameCall, func() { n.m.justMeasured.CompareAndDelete(n.by(thread), text) })
 }
 
-// openInProcess returns the text that the process of a thread has open under the view's name, or nil.
-func (n *topicViewNode) openInProcess(thread caller.ID) *topictext.Text {
+// openInProcess returns the file that the process of a thread has open under the view's name, or nil.
+func (n *topicViewNode) openInProcess(thread caller.ID) *viewHandle {
 	open := n.m.openViews.like(&n.viewNode)
 	if len(open) == 0 || !thread.IsVisible() {
 		return nil
 	}
 	process := thread.Process()
 	for _, h := range slices.Backward(open) {
-		if h.opener.Process() == process && h.n.isOpenIn(thread) { // RELEASE comes after close(2) has returned
-			return textOf(h.r)
+		if h.process == process && h.n.isOpenIn(thread) { // RELEASE comes after close(2) has returned
+			return h
 		}
 	}
 	return nil
@@ -121,20 +121,25 @@ func (n *topicViewNode) openInProcess(thread caller.ID) *topictext.Text {
 // Getattr returns the attributes, with the size and the inode number that suit the caller.
 func (n *topicViewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	thread := kernel.Thread(ctx)
-	err := fs.ErrClosed
-	if text := textOf(n.reader()); text != nil {
-		err = n.stat(ctx, text, text, &out.Attr)
-	} else if text := n.openInProcess(thread); text != nil {
-		err = n.stat(ctx, text, currentNumbering{text}, &out.Attr)
+	program := thread.Program()
+	size, err := announced{}, fs.ErrClosed
+	text := textOf(n.reader())
+	if text != nil {
+		size, err = n.stat(ctx, program, text, text, &n.viewNode)
+	} else if h := n.openInProcess(thread); h != nil {
+		text = textOf(h.r)
+		size, err = n.stat(ctx, program, text, currentNumbering{text}, h.n)
 	}
 	if errors.Is(err, fs.ErrClosed) { // no file is open, or it was closed since
-		text := n.newText()
-		err = n.stat(ctx, text, text, &out.Attr)
-		if err == nil && n.isExact.Load() && thread != 0 {
+		text = n.newText()
+		size, err = n.stat(ctx, program, text, text, nil)
+		if err == nil && size.exact && thread != 0 {
 			n.keepForNextOpen(thread, text)
 		}
 	}
-	return n.m.errno("stat view", n.p.Name(), err)
+	errno := n.answerStat(ctx, program, &out.Attr, size, err)
+	setTime(&out.Attr, text.ModTime())
+	return errno
 }
 
 // currentNumbering is that of a name while a text is open. It changes when the text grows, because the next open gets another order.
@@ -145,24 +150,21 @@ func (c currentNumbering) Numbering(ctx context.Context) (uint64, error) {
 	return c.CurrentNumbering(ctx)
 }
 
-// stat fills in the attributes of a text.
-func (n *topicViewNode) stat(request context.Context, text *topictext.Text, numbered sizedText, a *fuse.Attr) error {
-	thread := kernel.Thread(request)
-	program := thread.Program()
-	size, err := n.sizeOf(request, program, text, n.reader() != nil && n.isOpenIn(thread))
+// stat returns the size of a text, and sets the inode number. open is the node with which the text is open, or nil.
+func (n *topicViewNode) stat(request context.Context, program caller.Program, text *topictext.Text, numbered sizedText, open *viewNode) (announced, error) {
+	if open != nil && !open.isOpenIn(kernel.Thread(request)) { // lsof looks at the files of others
+		open = nil
+	}
+	size, err := n.sizeOf(request, program, text, open)
 	if err == nil {
 		err = n.renumber(request, program, numbered)
 	}
-	if err != nil {
-		return err
-	}
-	_ = n.attr(request, a, size, nil) // it fails only with an error
-	setTime(a, text.ModTime())
-	return nil
+	return size, err
 }
 
 // sizeOf returns the size of a text for a program. It is like sizeFor, but no position can count from the end of an estimate.
-func (n *topicViewNode) sizeOf(request context.Context, program caller.Program, text *topictext.Text, isOpen bool) (announced, error) {
+// open is nil unless the program has the text open.
+func (n *topicViewNode) sizeOf(request context.Context, program caller.Program, text *topictext.Text, open *viewNode) (announced, error) {
 	estimate, err := awaitText(request, &n.viewNode, func(ctx context.Context) (size announced, err error) {
 		size.bytes, size.exact, err = text.Announce(ctx)
 		return size, err
@@ -170,32 +172,51 @@ func (n *topicViewNode) sizeOf(request context.Context, program caller.Program, 
 	if err != nil || estimate.exact {
 		return estimate, err
 	}
-	if program.Use == caller.Tails || program.Reach > 0 || program.Use == caller.Lists && isOpen {
+	if open == nil && n.onlyLists(request, program) {
+		return n.listedSize(request, program, text)
+	}
+	if program.Use == caller.Tails || program.Reach > 0 || program.Use == caller.Lists && open != nil {
 		program.Use = caller.Unknown
 	}
 	use, err := n.useOf(request, program, nil)
-	// No indexer finds a hidden file, so a name has the limit of an open file. Programs such as DuckDB need the size by name.
+	if err != nil || use == caller.Streams {
+		return estimate, err
+	}
+	if use != caller.Tails { // else the user has asked for estimates
+		bytes, err := n.measure(request, program.Name, text, n.limitFor(use, open != nil))
+		if !errors.Is(err, errOverLimit) {
+			return announced{bytes: bytes, exact: true}, err
+		}
+	}
+	if use == caller.Unknown {
+		n.m.warn(n.name, 0, "a program has got an estimated size", topictext.ErrTooLarge.Error())
+	}
+	if open != nil { // most programs ask for the size when they open a file, and then read it straight through
+		open.tell(func(t *told) { t.misled = true })
+	}
+	return estimate, nil
+}
+
+// listedSize returns the size for ls. A listing of the topic's directory downloads nothing.
+func (n *topicViewNode) listedSize(request context.Context, program caller.Program, text *topictext.Text) (announced, error) {
+	if !n.m.isRemote() || n.only != view.Everything() {
+		bytes, err := n.measure(request, program.Name, text, n.m.listedLimit())
+		if !errors.Is(err, errOverLimit) {
+			return announced{bytes: bytes, exact: true}, err
+		}
+	}
+	bytes, err := awaitText(request, &n.viewNode, text.Estimate)
+	return announced{bytes: bytes}, err
+}
+
+// limitFor is like that of the mount. A topic is larger than a partition, so all sizes by name share the limit of an open file.
+func (n *topicViewNode) limitFor(use caller.Use, isOpen bool) limit {
 	most := n.m.limitFor(use, true)
 	switch {
-	case err != nil, use == caller.Streams:
-		return estimate, err
-	case use == caller.Tails: // the user has asked for estimates
-		n.tell(func(t *told) { t.misled = true })
-		return estimate, nil
 	case use == caller.Lists:
-		most = n.m.listedLimit()
+		return n.m.listedLimit()
+	case use == caller.Unknown && !isOpen:
+		most.budget = &n.m.measuring.topicBudget
 	}
-	bytes, err := n.measure(request, program.Name, text, most)
-	switch {
-	case !errors.Is(err, errOverLimit):
-		return announced{bytes: bytes, exact: true}, err
-	case use == caller.Lists:
-		return estimate, nil
-	case program.Name != "" && !isOpen: // it has asked by name, so no read can fail instead
-		return announced{}, topictext.ErrTooLarge
-	}
-	// Most programs ask for the size when they open a file, and then read it straight through.
-	n.tell(func(t *told) { t.misled = true })
-	n.m.warn(n.name, 0, "a program has got an estimated size", topictext.ErrTooLarge.Error())
-	return estimate, nil
+	return most
 }

@@ -164,9 +164,12 @@ func (n *topicNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno)
 		return nil, n.m.errno("list topic", n.topic, err)
 	}
 	entries := []fuse.DirEntry{entry(tree.ConfigFile, n.fileID(kindTopicConfig)), entry(tree.StatusFile, n.fileID(kindTopicStatus))}
-	for _, w := range topicWriters {
-		entries = append(entries, entry(w.name, n.fileID(w.kind)))
+	if n.m.store.Writable() {
+		for _, w := range topicWriters {
+			entries = append(entries, entry(w.name, n.fileID(w.kind)))
+		}
 	}
+	entries = append(entries, n.readerEntries()...)
 	if log, err := n.m.store.TopicLog(ctx, n.topic); err == nil {
 		if _, ok := compacted(log); ok {
 			entries = append(entries, entry(nameKeys, n.idKeys()))

@@ -24,6 +24,7 @@ type viewReader interface {
 	ReadText(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error)
 	ReadPages(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error)
 	SetUpperHalf(textfile.UpperHalf)
+	StopAtKnownEnd(stops bool)
 	Close()
 }
 
@@ -75,10 +76,25 @@ func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.Att
 	if err == nil && !size.exact {
 		size.bytes, size.exact, err = n.sizeFor(ctx, program, size)
 	}
+	if err == nil && !size.exact && n.onlyLists(ctx, program) {
+		size.bytes, err = awaitText(ctx, n, size.text.(source.Text).Estimate)
+	}
 	if err == nil {
 		err = n.renumber(ctx, program, size.text)
 	}
-	return n.attr(ctx, &out.Attr, size, err)
+	return n.answerStat(ctx, program, &out.Attr, size, err)
+}
+
+// answerStat is like attr, for a program's stat(2).
+func (n *viewNode) answerStat(request context.Context, program caller.Program, a *fuse.Attr, size announced, err error) syscall.Errno {
+	if last, ok := n.lastSize(request, program, err); ok {
+		return n.attr(request, a, last, nil)
+	}
+	if err == nil {
+		n.tell(func(t *told) { t.last = &announced{bytes: size.bytes, exact: size.exact} })
+		n.tellReaders(kernel.Thread(request), size)
+	}
+	return n.attr(request, a, size, err)
 }
 
 // attr fills in the attributes, or returns the errno for err.
@@ -115,6 +131,9 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
 	if r, ok := n.reader().(source.TextReader); ok {
+		if err := n.askForEnd(ctx); err != nil {
+			return nil, 0, n.m.errno("open view", n.p.Name(), err)
+		}
 		return n.opened(ctx, r.Again()), fuse.FOPEN_DIRECT_IO, 0
 	}
 	h, err := n.openFirst(ctx)
@@ -125,7 +144,9 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 }
 
 func (n *viewNode) opened(request context.Context, r viewReader) *viewHandle {
-	h := &viewHandle{r: r, n: n, opener: kernel.Thread(request), stopEvents: n.m.watchView(request, n, r)}
+	r.StopAtKnownEnd(true)
+	opener := kernel.Thread(request)
+	h := &viewHandle{r: r, n: n, opener: opener, process: opener.Process(), end: newViewEnd(), stopEvents: n.m.watchView(request, n, r)}
 	n.m.openViews.add(h)
 	n.hasPages.Store(false)
 	n.mu.Lock()
@@ -164,10 +185,12 @@ func (n *viewNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) sysca
 
 // viewHandle is a view that is open.
 type viewHandle struct {
-	r          viewReader
-	n          *viewNode
-	opener     caller.ID
-	stopEvents func()
+	r viewReader
+	n *viewNode
+	// opener is a thread of process.
+	opener, process caller.ID
+	stopEvents      func()
+	end             viewEnd
 	// opened is its entry in Mount.lastOpened, or nil.
 	opened  *openedText
 	pastEnd pagesPastEnd
@@ -179,20 +202,35 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 		return nil, syscall.EINVAL
 	}
 	h.r.SetUpperHalf(h.n.upperHalf(kernel.Thread(ctx)))
-	text, buf, err := h.read(ctx, off, len(dest))
-	if err == nil && len(text) < len(dest) && h.mayLackRecords() {
-		text, err = h.readNew(ctx, text, dest, off)
-	}
+	h.beginRead(kernel.Of(ctx), off)
+	text, buf, err := h.readOrWait(ctx, dest, off)
 	if err != nil {
-		release(buf)
 		return nil, h.n.m.errno("read view", h.n.p.Name(), err)
 	}
 	if len(text) == 0 && off > 0 && h.n.lacksSize.Load() && kernel.Of(ctx).FillsPages && h.pastEnd.refuses(off, len(dest)) {
 		release(buf)
 		return nil, syscall.EIO
 	}
+	h.endRead(off, len(text))
 	h.n.m.traffic.countText(h.n.p, text)
 	return reply{text, buf}, 0
+}
+
+// readOrWait returns the text for a read. Only a follower waits for the end of an outage.
+func (h *viewHandle) readOrWait(ctx context.Context, dest []byte, off int64) ([]byte, *view.Bytes, error) {
+	for {
+		text, buf, err := h.read(ctx, off, len(dest))
+		if err == nil && len(text) < len(dest) && (h.endsEarly(off+int64(len(text))) || h.mayLackRecords()) {
+			text, err = h.readNew(ctx, text, dest, off)
+		}
+		if err == nil {
+			return text, buf, nil
+		}
+		release(buf)
+		if repeats, err := h.outlast(ctx, off, err); !repeats {
+			return nil, nil, err
+		}
+	}
 }
 
 func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf *view.Bytes, err error) {
@@ -223,7 +261,7 @@ func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte
 
 // mayLackRecords reports whether the log may be longer than klogfs knows, or is about to be.
 func (h *viewHandle) mayLackRecords() bool {
-	if h.n.isTopic { // its reader looks for them
+	if h.n.isTopic || !h.isPassed() { // a topic's reader looks for them
 		return false
 	}
 	return !h.n.p.Writable() || h.n.m.releases.Has(h.n.p.TopicPartition().Topic)

@@ -17,6 +17,8 @@ const (
 	inotify
 	// deletes is for commands that need --allow-delete.
 	deletes
+	// allTopics is for commands that fail with --topic or --exclude.
+	allTopics
 )
 
 // readmeExamples are the commands in the README of a mount, if they work there.
@@ -52,7 +54,7 @@ var readmeExamples = []struct {
 	{writes, `echo 5 > groups/<group>/orders-0/offset  commit the next offset that the group reads`},
 	{reads, `cat groups/<group>/orders-0/lag         see how many records the group is behind`},
 	{reads, `cat groups/<group>/status.json          see the lag of all its partitions, and how old it is`},
-	{logDirs, `rsync -a --delete raw/ /backup/         make a backup; repeat until klogfs check passes it`},
+	{logDirs | allTopics, `rsync -a --delete raw/ /backup/         make a backup; repeat until klogfs check passes it`},
 	{writes | deletes, `echo 100 > orders-0/log-start-offset    delete the records before offset 100`},
 	{writes, `echo retention.ms=3600000 >> topics/orders/config  keep records for an hour`},
 	{reads, `tail errors                             see why a command was refused, and what to do`},
@@ -69,17 +71,18 @@ first and the last record. Times look like time/2026-12-17T14:00, time/14:00 or
 time/-15m, or as date -Is prints them. You can leave out either end of a range,
 and add .jsonl or .tsv to get whole records, or .decoded.jsonl for decoded values.
 
-topics/<topic>/ has values, records.jsonl, records.tsv, decoded.jsonl, ranges in
-time/, follow, follow.jsonl and follow.decoded.jsonl, but ls hides them. tail reads
-all of such a view first, so for a large topic use cat follow or tail -f time/-5m..
+ls hides follow, follow.jsonl and follow.decoded.jsonl, because they never end.
+Each record is in several files, so search one of them rather than a directory.
+tail reads all of a topic's view first. For a large topic, use cat follow, or
+tail -f time/-5m..
 A log shipper starts over whenever a topic's view grows. Feed it from
 klogfs cat --follow --group GROUP --commit-on-read instead.
 `
 
 const readmeCluster = `
-Records are fetched when you read them. For a file of more than 1 MB, ls shows an
-estimated size. raw/, segments/ and keys/ need all records, so they don't exist here.
-For them, copy the cluster with klogfs mirror, and mount the copy.
+Records are fetched when you read them. ls shows estimated sizes for a topic's views,
+and for other files of more than 1 MB. raw/, segments/ and keys/ need all records, so
+they don't exist here. For them, copy the cluster with klogfs mirror, and mount the copy.
 `
 
 const readmeWithoutEvents = `
@@ -104,6 +107,11 @@ func (m *Mount) readme(context.Context) (content, error) {
 		has |= writes
 	} else {
 		b.WriteString("It is read-only.\n")
+	}
+	if m.info.IsSelection {
+		b.WriteString("It shows only the topics that were chosen for it.\n")
+	} else {
+		has |= allTopics
 	}
 	if m.opts.AllowDelete {
 		has |= deletes

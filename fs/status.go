@@ -36,7 +36,7 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 	st := tree.Status{
 		PID: os.Getpid(), NodeID: -1, LogDirs: []string{}, Ignored: []logstore.Ignored{}, Writable: m.store.Writable(), Started: m.started,
 		Topics: len(firstPartitions(parts)), Partitions: len(parts), Usage: tree.Usage{Offline: offline(parts)},
-		Measuring: m.measuring.longWaits(nil), AllowDelete: m.opts.AllowDelete,
+		Measuring: m.measuring.longWaits(nil), AllowDelete: m.opts.AllowDelete, Selection: m.info.IsSelection,
 	}
 	st.Isolation, st.OnCorrupt = "read_uncommitted", "stop"
 	if m.store.ReadsCommitted() {

@@ -40,7 +40,7 @@ func Tree() []Part {
 				"The records from the first offset or time up to, but not including, the second. "+
 					"You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`. `mount --grace` ends a range of times early."),
 			file("topics/<topic>/values topics/<topic>/records.jsonl topics/<topic>/records.tsv topics/<topic>/decoded.jsonl topics/<topic>/time/<t1>..<t2>",
-				"The same views for all partitions, in the order of time, as `klogfs cat` prints them. `ls` hides them."),
+				"The same views for all partitions, in the order of time, as `klogfs cat` prints them."),
 			file("topics/<topic>/follow topics/<topic>/follow.jsonl topics/<topic>/follow.decoded.jsonl",
 				"The new records of all partitions, also of those that are added later. `ls` hides them."),
 			file("<p>/schema/<id> <p>/schema/<subject>.latest", "A schema with its references, or a subject's latest ID, as JSON. `ls` hides them."),

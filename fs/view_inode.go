@@ -39,7 +39,7 @@ func (v viewNumber) id(numbering uint64) gofs.StableAttr {
 // number of the node. Otherwise tail -F would print all records again after each deletion, and cp would refuse a
 // file that changes between its stat and its open.
 func (n *viewNode) renumber(request context.Context, program caller.Program, text sizedText) error {
-	if program.Use != caller.Unknown && program.Use != caller.Lists {
+	if !isRenumbered(program) {
 		return nil
 	}
 	numbering, err := awaitText(request, n, text.Numbering)
@@ -49,4 +49,8 @@ func (n *viewNode) renumber(request context.Context, program caller.Program, tex
 		n.shownIno.Store(ino)
 	}
 	return err
+}
+
+func isRenumbered(program caller.Program) bool {
+	return program.Use == caller.Unknown || program.Use == caller.Lists
 }

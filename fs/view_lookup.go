@@ -7,6 +7,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
@@ -33,7 +34,8 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		}
 		v.keepForOpen(size)
 		text, ok := size.text.(source.StableText)
-		if !size.exact || !ok {
+		// Without a child that works, what one program has mapped would keep the size from the others.
+		if !size.exact || !ok || n.m.isHandedOver || kernel.Of(ctx).IsRetry {
 			return n.NewInode(ctx, file, n.m.nodes.unique(id)), 0
 		}
 		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before, v.deleted)

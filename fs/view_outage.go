@@ -1,10 +1,15 @@
 package fs
 
 import (
+	"context"
 	"errors"
+	"log/slog"
 
 	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/schema"
+	"klogfs/internal/source"
+	"klogfs/logstore/layout"
 )
 
 // mayFailLater reports whether a stat must succeed although a registry is unavailable, so that only reading fails. The thread may be
@@ -16,4 +21,25 @@ func (n *viewNode) mayFailLater(thread caller.ID, err error) bool {
 	program := thread.Program()
 	hasItOpen := n.reader() != nil && n.isOpenIn(thread)
 	return !hasItOpen && program.Use != caller.NeedsSize && program.Name != "stat"
+}
+
+// isOutage reports whether an error only says that a cluster, a bucket or a registry doesn't answer now.
+func isOutage(err error) bool {
+	return errors.Is(err, source.ErrTimeout) || errors.Is(err, layout.ErrUnavailable) || errors.Is(err, schema.ErrUnavailable)
+}
+
+// lastSize returns the size that an open view keeps during an outage. After a failed stat, tail -f would end with exit code 0.
+// It is never below what was read, because tail would take that for a truncation.
+func (n *viewNode) lastSize(request context.Context, program caller.Program, cause error) (size announced, ok bool) {
+	n.mu.Lock()
+	t := n.told
+	n.mu.Unlock()
+	if !isOutage(cause) || t.last == nil {
+		return size, false
+	}
+	n.m.log.Warn("an open view keeps its size", slog.String("name", n.name), slog.Any("cause", cause))
+	if isRenumbered(program) {
+		kernel.Of(request).Ino = n.shownIno.Load()
+	}
+	return announced{bytes: max(t.last.bytes, t.readTo), exact: t.last.exact}, true
 }

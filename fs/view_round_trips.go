@@ -54,6 +54,18 @@ func (n *viewNode) openFirst(request context.Context) (*viewHandle, error) {
 	return h, nil
 }
 
+// askForEnd finds where the log ends, for a file that is opened again. tail -F does that, and must outlast an outage.
+func (n *viewNode) askForEnd(request context.Context) error {
+	if !n.m.sizesTakeRoundTrips() {
+		return nil
+	}
+	_, _, err := n.p.Bounds(request)
+	if isOutage(err) && kernel.Thread(request).Program().Name == "tail" {
+		return nil
+	}
+	return err
+}
+
 // announceTo is like announce, for the stat of a program. It saves a round trip where it can.
 func (n *viewNode) announceTo(request context.Context, program caller.Program) (announced, error) {
 	if !n.m.sizesTakeRoundTrips() || n.reader() != nil || n.m.releases.Has(n.p.TopicPartition().Topic) {

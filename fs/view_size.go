@@ -85,6 +85,25 @@ type told struct {
 	fromEnd []caller.ID
 	// misled is set if a program that may compute with the size has got the estimate, and measured if it has got the length.
 	misled, measured bool
+	// last is nil before the first stat. readTo is where the furthest read has ended.
+	last   *announced
+	readTo int64
+}
+
+func (t *told) noteRead(off int64, size int) {
+	if size > 0 {
+		t.readTo = max(t.readTo, off+int64(size))
+	}
+}
+
+// onlyLists reports whether a program gets the likely size in place of an estimate. Readers need the margin of that, but this
+// node will never have one.
+func (n *viewNode) onlyLists(request context.Context, program caller.Program) bool {
+	if !program.OnlyLists() || n.reader() != nil {
+		return false
+	}
+	use, err := n.useOf(request, program, nil)
+	return err == nil && use == caller.Lists
 }
 
 // sizeFor returns the size for a program, if the announced one is an estimate.
@@ -187,7 +206,7 @@ func (m *Mount) limitFor(use caller.Use, open bool) limit {
 	case open:
 		return limit{bytes: m.measuring.limits.open}
 	}
-	return limit{bytes: m.measuring.limits.budget, fromBudget: true}
+	return limit{bytes: m.measuring.limits.budget, budget: &m.measuring.budget}
 }
 
 // tell changes what was told, if the file is open.

@@ -64,8 +64,8 @@ func (s *Store) GroupOffsets() (map[string]map[naming.TopicPartition]int64, erro
 	return s.groups.Offsets()
 }
 
-// GroupLags returns the lags of all consumer groups whose commits can be read.
-func (s *Store) GroupLags() []groups.Lag { return s.groups.Lags() }
+// GroupLags returns the lags in the topics that has selects, of all consumer groups whose commits there can be read.
+func (s *Store) GroupLags(has func(topic string) bool) []groups.Lag { return s.groups.Lags(has) }
 
 // GroupPosition returns the position of a consumer group in a partition. If the group has committed
 // nothing, it is the log start offset.

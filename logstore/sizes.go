@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -14,10 +15,16 @@ import (
 // MeasureSizes measures the text of all partitions in all formats, so that the sizes of their views are
 // exact. If some can't be read, it measures the others. It returns how many bytes of the logs were measured.
 func (s *Store) MeasureSizes(ctx context.Context) (int64, error) {
+	return s.MeasureSizesOf(ctx, func(string) bool { return true })
+}
+
+// MeasureSizesOf is like MeasureSizes, for the topics that has selects.
+func (s *Store) MeasureSizesOf(ctx context.Context, has func(topic string) bool) (int64, error) {
 	parts, err := s.awaitPartitions(ctx)
 	if err != nil {
 		return 0, err
 	}
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p *Partition) bool { return !has(p.TopicPartition().Topic) })
 	p := sizing{before: s.views.Measured.Load()}
 	for _, part := range parts {
 		if behind, err := part.Remaining(ctx); err == nil { // else Measure returns the error

@@ -93,12 +93,18 @@ type DirUsage struct {
 
 // Usage describes the content of each log directory. It reads no log, unless the directories
 // belong to a broker.
-func (s *Store) Usage() []DirUsage {
+func (s *Store) Usage() []DirUsage { return s.UsageOf(func(string) bool { return true }) }
+
+// UsageOf is like Usage, but counts only the topics that has selects.
+func (s *Store) UsageOf(has func(topic string) bool) []DirUsage {
 	usage := make([]DirUsage, len(s.dirs))
 	for i, d := range s.dirs {
 		usage[i] = DirUsage{Path: d.Path, Full: d.Full(), Unreadable: s.checkLogDir(d)}
 	}
 	for _, p := range s.Partitions() {
+		if !has(p.TopicPartition().Topic) {
+			continue
+		}
 		u := &usage[slices.Index(s.dirs, p.Dir)]
 		u.Partitions++
 		switch {

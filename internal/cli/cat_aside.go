@@ -67,7 +67,7 @@ func isMountOfBucket(s source.Source) bool {
 // access, and klogfs check reports the rest.
 func listSetAside(c *cli.Context, s source.Source) (entries []aside.Entry) {
 	info := s.Info()
-	if isMountOfBucket(s) {
+	if isMountOfBucket(s) || info.IsSelection {
 		if err := s.(*mounted.Mount).ReadSetAside(&entries); err != nil {
 			return nil
 		}

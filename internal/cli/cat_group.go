@@ -5,17 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/partition"
 )
 
 func checkGroupFlag(c *cli.Context) error {
@@ -62,8 +59,7 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	return nil
 }
 
-// checkCommitsAreIntact is called after the commits were read, which passes over damaged batches. From an older commit, the
-// group would get records again.
+// checkCommitsAreIntact must be called after the commits were read, which finds the damage.
 func checkCommitsAreIntact(c *cli.Context, s source.Source, group string) error {
 	keeper, ok := s.(source.Keeper)
 	if !ok || len(s.Info().LogDirs) == 0 || c.Bool("accept-loss") {
@@ -73,16 +69,7 @@ func checkCommitsAreIntact(c *cli.Context, s source.Source, group string) error 
 	if err != nil {
 		return fmt.Errorf("look for damage in %s: %w", naming.GroupsTopic, err)
 	}
-	// If the source has only some of the partitions, any of them may be the group's.
-	count := int32(len(logs))
-	isPartial := isBrokerDisk(s) || slices.ContainsFunc(logs, func(log partition.Status) bool { return log.Partition >= count })
-	for _, log := range logs {
-		if log.CorruptBatches > 0 && (isPartial || log.Partition == coordinator.PartitionFor(group, count)) {
-			return fmt.Errorf("group %q: %w, because %s-%d is damaged: give --accept-loss to use the commits that are left, "+
-				"or run klogfs recover --discard-corrupt on a store", group, groups.ErrMissingCommits, log.Topic, log.Partition)
-		}
-	}
-	return nil
+	return source.CheckCommits(logs, group, isBrokerDisk(s))
 }
 
 func unknownGroup(c *cli.Context, s source.Source, name string) error {
@@ -95,7 +82,7 @@ func unknownGroup(c *cli.Context, s source.Source, name string) error {
 // isBrokerDisk reports whether a source has log directories that are neither a store nor a mirror.
 func isBrokerDisk(s source.Source) bool {
 	dirs := s.Info().LogDirs
-	if len(dirs) == 0 || isMountOfBucket(s) {
+	if len(dirs) == 0 || isMountOfBucket(s) || s.Info().IsSelection {
 		return false
 	}
 	_, err := diskOf(s).Stat(filepath.Join(dirs[0], layout.MarkerFile))

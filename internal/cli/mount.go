@@ -24,6 +24,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
+	"klogfs/internal/source/selected"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -34,7 +35,7 @@ func mountCommand() *cli.Command {
 		Usage:     "mount log directories, a cluster or a backup as files",
 		ArgsUsage: "LOGDIR[,LOGDIR...]|kafka://HOST:PORT|" + bucketForm + " MOUNTPOINT",
 		Description: `  klogfs mount --daemon kafka://broker:9092 /mnt/kafka
-  klogfs mount --read-only /var/lib/kafka/data /mnt/kafka
+  klogfs mount --read-only --topic 'order*' /var/lib/kafka/data /mnt/kafka
   klogfs mount --create --listen 127.0.0.1:9092 /srv/klogfs /mnt/kafka
 
 --create makes a store: a log that klogfs writes itself. A broker's directory is only read. The file
@@ -60,6 +61,10 @@ func mountAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	selection, err := parseMountSelection(c)
+	if err != nil {
+		return err
+	}
 	if c.Bool("daemon") && !daemon.InBackground() {
 		return startDaemon(os.Args, c.App.ErrWriter, c.App.ErrWriter)
 	}
@@ -68,11 +73,11 @@ func mountAction(c *cli.Context) error {
 		return err
 	}
 	defer endpoint.close()
-	return mount(c, from, kernelOptions, endpoint)
+	return mount(c, from, selection, kernelOptions, endpoint)
 }
 
-// mount serves a source until it is unmounted.
-func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *mountEndpoint) error {
+// mount serves a source until it is unmounted. selection is nil for all its topics.
+func mount(c *cli.Context, from open.Address, selection *selected.Selection, kernelOptions []string, endpoint *mountEndpoint) error {
 	out, err := daemon.OpenLog(c.String("log-file"), c.Bool("syslog"), c.App.ErrWriter)
 	if err != nil {
 		return err
@@ -89,7 +94,7 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *
 	if err != nil {
 		return err
 	}
-	storeOpts, err := storeOptions(c, log)
+	storeOpts, err := storeOptions(c, selection, log)
 	if err != nil {
 		return err
 	}
@@ -117,7 +122,7 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *
 	daemon.AddProcessors()
 	var opened *mountSource
 	if from.LogDirs == nil { // before signals are handled, so that they end the wait for the network
-		if opened, err = openRemoteToMount(c, from, storeOpts, endpoint); err != nil {
+		if opened, err = openRemoteToMount(c, from, selection, storeOpts, endpoint); err != nil {
 			return err
 		}
 	}
@@ -137,6 +142,9 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *
 		note(c, "only %s can use this mount: add --allow-other to let other users in", userName(uint32(os.Getuid())))
 	}
 	store := opened.Source.(source.Store)
+	if selection != nil {
+		store = selectTopics(c, store, selection, schemas)
+	}
 	opts.StartsChild = true
 	m, err := fs.New(store, c.Args().Get(1), opts)
 	if err != nil {
@@ -164,7 +172,7 @@ func checkOutside(c *cli.Context, point string, flags ...string) error {
 	return nil
 }
 
-func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
+func storeOptions(c *cli.Context, selection *selected.Selection, log *slog.Logger) (logstore.Options, error) {
 	warnOfZone(c)
 	opts, err := readOptions(c)
 	if err != nil {
@@ -184,6 +192,9 @@ func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
 		return opts, usage("--adopt changes the log directory: don't use it with --read-only")
 	}
 	opts.MustExist = !c.Bool("create")
+	if selection != nil {
+		opts.Topics = neededTopics(selection)
+	}
 	return opts, nil
 }
 
@@ -208,7 +219,7 @@ func mountOptions(c *cli.Context, kernelOptions []string, log *slog.Logger) (fs.
 		return fs.Options{}, err
 	}
 	allowOther := c.Bool("allow-other")
-	if allowOther {
+	if allowOther && !fs.IsHandedOver(c.Args().Get(1)) {
 		if err := fs.CheckAllowOther(); err != nil {
 			return fs.Options{}, err
 		}

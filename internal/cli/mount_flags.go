@@ -15,6 +15,8 @@ func mountFlags() []cli.Flag {
 	general := []cli.Flag{
 		boolFlag("daemon", "run in the background once the mount is ready"),
 		boolFlag("read-only", "never write to the log directories or the cluster"),
+		topicsFlag("show only"),
+		&cli.StringSliceFlag{Name: "exclude", Usage: "hide the topics that match `GLOB`; may be repeated"},
 		boolFlag("allow-delete", "let writers and clients delete topics, records, keys and committed offsets, also by a setting"),
 		boolFlag("allow-other", "let other users access the mount"),
 		&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "you", Usage: "give all files to `USER`"},

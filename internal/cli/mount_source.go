@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,6 +21,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
+	"klogfs/internal/source/selected"
 	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -142,11 +142,15 @@ func warnOfIncomplete(c *cli.Context, store *local.Store) {
 }
 
 // openRemoteToMount opens a cluster or a bucket.
-func openRemoteToMount(c *cli.Context, from open.Address, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
+func openRemoteToMount(c *cli.Context, from open.Address, selection *selected.Selection, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
 	if from.Bucket != "" {
 		return openBucketToMount(c, from, opts, endpoint)
 	}
-	return openClusterToMount(c, from, opts)
+	var only []string
+	if selection != nil {
+		only = selection.Names()
+	}
+	return openClusterToMount(c, from, only, opts)
 }
 
 // openBucketToMount opens a backup in a bucket. Without --as-of, the mount follows it.
@@ -158,7 +162,7 @@ func openBucketToMount(c *cli.Context, from open.Address, opts logstore.Options,
 	}
 	store := opened.(*local.Store)
 	d := store.Disk.(*bucket.Disk)
-	store.Can.SetAside = func() ([]byte, error) { return json.Marshal(listSetAside(c, store)) }
+	offerSetAside(c, store)
 	if c.IsSet("as-of") {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: showing the state of %s\n", d.State().Time.Format(time.RFC3339))
 	} else if store.IsMirror() {
@@ -177,7 +181,7 @@ func openBucketToMount(c *cli.Context, from open.Address, opts logstore.Options,
 }
 
 // openClusterToMount opens a cluster, with those options of a store that apply to it.
-func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options) (*mountSource, error) {
+func openClusterToMount(c *cli.Context, from open.Address, only []string, opts logstore.Options) (*mountSource, error) {
 	cacheBytes, err := cacheSize(c)
 	if err != nil {
 		return nil, err
@@ -185,7 +189,7 @@ func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options
 	given := opts.CacheDir
 	opts.CacheDir = cacheDir(given)
 	s, err := openSource(c, from, source.Options{
-		Options: opts, HistoryDir: given, CacheBytes: cacheBytes, OnQuota: quota.LogTo(opts.Log),
+		Options: opts, HistoryDir: given, CacheBytes: cacheBytes, OnQuota: quota.LogTo(opts.Log), OnlyTopics: only,
 	}, hint)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os/signal"
 	"slices"
@@ -110,6 +111,9 @@ func warmRecords(ctx context.Context, c *cli.Context, from open.Address) error {
 		}
 		if err != nil {
 			return err
+		}
+		if s.Info().IsSelection {
+			return fmt.Errorf("%s shows only some topics: give its log directories, and --topic", from)
 		}
 		dirs = s.Info().LogDirs
 	}

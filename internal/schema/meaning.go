@@ -41,6 +41,8 @@ func Pair(values, keys Meaning) (*Schema, error) {
 type Owners struct {
 	Values bool `json:"ofValues,omitempty"`
 	Keys   bool `json:"ofKeys,omitempty"`
+	// IsCertain is set if the subject is TOPIC-key or TOPIC-value, or is associated with the topic. Other names can be another topic's.
+	IsCertain bool `json:"-"`
 }
 
 // OwnedPair is like Pair, for meanings whose Ownership is known.
@@ -49,7 +51,7 @@ func OwnedPair(values, keys Meaning) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	pair.Owners = Owners{Values: values.isOwn(), Keys: keys.isOwn()}
+	pair.Owners = Owners{Values: values.isOwn(), Keys: keys.isOwn(), IsCertain: values.isCertain() || keys.isCertain()}
 	pair.ForKeys().Owners = pair.Owners
 	return pair, nil
 }
@@ -64,3 +66,5 @@ func (m Meaning) half() *Schema {
 	half.Key = nil
 	return &half
 }
+
+func (m Meaning) isCertain() bool { return m.Err == nil && m.Ownership <= OwnField }

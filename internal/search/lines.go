@@ -145,7 +145,7 @@ func (j *job) addValues(recs *batch.Records) bool {
 	if !j.printsAllValues(h) {
 		return false
 	}
-	if !s.isUnordered {
+	if !s.isUnordered || recs.Size() > s.longestRun {
 		return s.joinsRecords() && j.addRuns(recs)
 	}
 	if !j.hasRoom(recs.Size()) {
@@ -177,18 +177,24 @@ func (j *job) addRuns(recs *batch.Records) bool {
 	text := j.text
 	runs := j.runs
 	var r batch.Record
+	var full int // the length of the text at which the last run is full
 	for recs.Next(&r) {
+		start := len(text)
 		text = append(append(text, r.Value...), '\n')
 		isFirst := len(runs) == len(j.runs)
 		if !isFirst {
 			runs[len(runs)-1].next = r.Offset
 		}
-		if isFirst || r.Timestamp > runs[len(runs)-1].timestamp {
+		if j.s.isUnordered {
+			r.Timestamp = math.MaxInt64 // all later records may join it
+		}
+		if isFirst || r.Timestamp > runs[len(runs)-1].timestamp || start >= full {
 			runs = append(runs, run{timestamp: r.Timestamp})
+			full = start + j.s.longestRun
 		}
 		last := &runs[len(runs)-1]
 		var more int
-		text, more = recs.AppendValuesUntil(text, last.timestamp)
+		text, more = recs.AppendValuesUntil(text, last.timestamp, full)
 		last.end = len(text)
 		last.records += int64(1 + more)
 	}
@@ -232,13 +238,21 @@ func (j *job) addToRuns(timestamp, records, next int64) {
 		timestamp = math.MinInt64
 	}
 	mayJoin := j.s.isUnordered || j.s.joinsRecords()
-	if n := len(j.runs); mayJoin && n > 0 && timestamp <= j.runs[n-1].timestamp {
+	if n := len(j.runs); mayJoin && n > 0 && timestamp <= j.runs[n-1].timestamp && j.lastRunSize() < j.s.longestRun {
 		j.runs[n-1].end = len(j.text)
 		j.runs[n-1].records += records
 		j.runs[n-1].next = next
 		return
 	}
 	j.runs = append(j.runs, run{timestamp, len(j.text), records, next})
+}
+
+func (j *job) lastRunSize() int {
+	n := len(j.runs)
+	if n == 1 {
+		return j.runs[0].end
+	}
+	return j.runs[n-1].end - j.runs[n-2].end
 }
 
 // joinsRecords reports whether a run may have several records. The output ends, and a group commits, only between two runs.

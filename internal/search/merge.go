@@ -126,7 +126,7 @@ func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ erro
 			h.printed = h.runs[0].end
 			next = h.runs[0].next
 			h.dropRun()
-			more = mayJoin && len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
+			more = mayJoin && len(h.runs) > 0 && h.runs[0].end-start <= s.longestRun && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
 		}
 		s.due = append(s.due, dueLines{h.text[start:h.printed], waiting[0].stream, next})
 		if len(h.runs) == 0 || s.isComplete() {
@@ -158,7 +158,9 @@ func (s *Search) printDue() (err error) {
 	const cacheLine, ahead = 64, 256
 	due := s.due
 	s.due = due[:0]
+	var bytes int64
 	for _, lines := range due {
+		bytes += int64(len(lines.text))
 		start := lines.text[:min(len(lines.text), ahead)]
 		for i := len(start) - 1; i >= 0; i -= cacheLine {
 			s.sum += start[i]
@@ -167,6 +169,7 @@ func (s *Search) printDue() (err error) {
 			s.sum += start[0]
 		}
 	}
+	s.wanted.Add(bytes)
 	for i := 0; i < len(due) && err == nil; i++ {
 		if lines := &due[i]; s.put == nil {
 			err = s.out.write(lines.text)

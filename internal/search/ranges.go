@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"io"
 
@@ -23,6 +24,10 @@ type Merger struct {
 	Budget *Budget
 	// Times selects records by their timestamps. Its offsets are ignored.
 	Times view.Selection
+	// Wanted is how many bytes of lines the reader is known to want. Without that, the first fetches are small.
+	Wanted int64
+	// LongestRun, unless it is 0, limits the lines of one call of put to about twice so many bytes, and one more record.
+	LongestRun int
 	// Report is called for the damage that is skipped, and for records that were deleted meanwhile.
 	Report func(error)
 }
@@ -34,6 +39,8 @@ func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, 
 	s := newSearch(m.Info, opts, m.Budget)
 	s.out = newOutput(io.Discard)
 	s.isStrict = true
+	s.wanted.Store(m.Wanted)
+	s.longestRun = cmp.Or(m.LongestRun, s.longestRun)
 	s.times.IsStable = m.Times.IsStable
 	var spans []span
 	var indexes []int

@@ -40,5 +40,11 @@ func (s *stream) fetchSize() int64 {
 	const large = 1 << 20
 	share := s.memory.share()
 	enough := max(share/2, large)
-	return min(share*3/4, 2*share-s.held, enough)
+	return min(share*3/4, 2*share-s.held, enough, s.deserved())
+}
+
+// deserved returns how much one fetch may have by what was printed so far, because head wants only the first lines.
+func (s *stream) deserved() int64 {
+	const atFirst, growth = 4 << 20, 16
+	return max((atFirst+growth*s.wanted.Load())/s.memory.streams, leastPart)
 }

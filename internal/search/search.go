@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -82,6 +83,10 @@ type Search struct {
 	// cutsFetches is the result of gainsFromCutting.
 	cutsFetches bool
 	progress    progress
+	// wanted is how many bytes of lines were printed, or are known to be wanted.
+	wanted atomic.Int64
+	// longestRun is the length in bytes at which a run takes no more lines.
+	longestRun int
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
 	memory      *memory
 	isUnordered bool
@@ -132,7 +137,8 @@ func New(from source.Source, opts Options, out io.Writer) *Search {
 }
 
 func newSearch(info source.Info, opts Options, budget *Budget) *Search {
-	s := &Search{
+	s := &Search{longestRun: math.MaxInt32,
+
 		info: info, opts: opts, budget: budget, times: view.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
 		readers: semaphore.NewWeighted(int64(info.Readers)), fetches: newFetchLimit(info),
 		positions: map[positionKey]*position{}, tracked: map[naming.TopicPartition]*position{}, skipped: map[string]bool{},

@@ -106,7 +106,7 @@ func (s *Server) Status() Status {
 	st.Registry = s.RegistryURL()
 	if s.writer != nil {
 		store, _ := s.writer.Opened()
-		st.CleanupWaits = tree.CleanupWaitsOf(store)
+		st.CleanupWaits = tree.CleanupWaitsOf(store.WaitingTopics())
 	}
 	for _, t := range topics {
 		st.Partitions += len(t.Logs)

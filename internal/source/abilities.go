@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"klogfs/internal/base/metric"
+	"klogfs/internal/source/activity"
 	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -51,7 +52,19 @@ type Abilities struct {
 	// RoomForConfig returns an error if the disk has no room for size more bytes of configuration.
 	RoomForConfig func(size int) error
 	Raw           RawStore
-	Keeper        Keeper
+	// RunPass and MeasureSizes are those of a Keeper. They are set together.
+	RunPass      func(ctx context.Context, command string) error
+	MeasureSizes func(ctx context.Context) (int64, error)
+
+	// The rest is for package selected. Every other store has a Monitor, which takes its samples.
+	Monitor *activity.Monitor
+	// Narrow limits Describe, Metrics, Mirror, SetAside, RunPass, MeasureSizes and Gaps to some topics. It is called before them.
+	// Without it, they tell nothing about topics.
+	Narrow func(has func(topic string) bool)
+	// Gaps returns the content of tree.GapsFile.
+	Gaps func(ctx context.Context) (tree.Gaps, error)
+	// CheckCommits is like the function with this name, for the store's own logs.
+	CheckCommits func(ctx context.Context, group string) error
 }
 
 // A KnownEnd changes when a log gets new records.

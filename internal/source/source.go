@@ -61,6 +61,8 @@ type Options struct {
 	Timeout time.Duration
 	// Replicas is the replication factor of new topics. 0 means the cluster's default.
 	Replicas int16
+	// OnlyTopics, unless it is nil, has the topics that a listing asks for, in place of all.
+	OnlyTopics []string
 	// CacheBytes is how many bytes of fetched batches are kept in a file in CacheDir.
 	CacheBytes int64
 	// HistoryDir, if it isn't "", keeps what the next mount needs to give views the same inode numbers.
@@ -73,6 +75,8 @@ type Info struct {
 	Name, What string
 	// LogDirs has the log directories, also those behind a mount. A cluster has none.
 	LogDirs []string
+	// IsSelection is set if the source shows only some topics. Its mount then has raw/ in LogDirs, which can't be listed.
+	IsSelection bool
 	// ClusterID is that of a cluster, also for a broker's disk or a mirror. It is "" for a store or a mount, and if it is unknown.
 	ClusterID string
 	// SkipCorrupt is set if readers should skip damaged batches.

@@ -158,6 +158,8 @@ type Text interface {
 	// Announce returns a size at once. If the text would take long to measure, the size is not exact, but
 	// larger than the text.
 	Announce(ctx context.Context) (size int64, exact bool, err error)
+	// Estimate returns the likely length of the text, for a program that only shows it. It must follow an Announce that isn't exact.
+	Estimate(ctx context.Context) (int64, error)
 	// IsExact reports whether Announce returns the length of the text: no estimate, and no size with gaps.
 	IsExact(ctx context.Context) (bool, error)
 	// Unmeasured returns about how many bytes of the log SizeContext would read. A result over most is a rough one.
@@ -183,6 +185,7 @@ type TextReader interface {
 	IsEstimate() bool
 	HasTail(ctx context.Context, bytes int64) (bool, error)
 	SetUpperHalf(textfile.UpperHalf)
+	StopAtKnownEnd(stops bool)
 	// Again opens the same file again, with the same size.
 	Again() TextReader
 	Close()

@@ -20,6 +20,8 @@ type WholeTopics struct {
 	Offsets func(ctx context.Context, log Bounds, f format.Format, only view.Selection) (from, to int64, err error)
 	// Size returns the length of that text up to log.End, or partition.ErrEndFell.
 	Size func(ctx context.Context, log Bounds, f format.Format, only view.Selection) (int64, error)
+	// TextPerByte returns the likely length of the text for a byte of the log, or 0 if only a download would tell.
+	TextPerByte func(p Partition, f format.Format) float64
 	// Unmeasured returns about how many bytes Size would read of some logs. A result over most is a rough one.
 	Unmeasured func(ctx context.Context, logs []Bounds, f format.Format, only view.Selection, most int64) (int64, error)
 }

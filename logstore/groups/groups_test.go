@@ -172,7 +172,7 @@ func TestLag(t *testing.T) {
 			t.Errorf("the position of group %q is %+v, %v; want a lag of %d", group, at, err, want)
 		}
 	}
-	if lags := s.Lags(); len(lags) != 1 || lags[0] != (Lag{"g", 4}) {
+	if lags := s.Lags(func(string) bool { return true }); len(lags) != 1 || lags[0] != (Lag{"g", 4}) {
 		t.Errorf("the lags of all groups are %+v", lags)
 	}
 }

@@ -53,8 +53,8 @@ type Lag struct {
 	Lag int64
 }
 
-// Lags returns the lags of all groups whose commits can be read.
-func (g *Groups) Lags() []Lag {
+// Lags returns the lags in the topics that has selects, of the groups whose commits there can be read.
+func (g *Groups) Lags(has func(topic string) bool) []Lag {
 	groups, _ := g.List() // the partitions report the error
 	lags := make([]Lag, 0, len(groups))
 	for _, group := range groups {
@@ -63,7 +63,12 @@ func (g *Groups) Lags() []Lag {
 			continue // it was just deleted
 		}
 		l := Lag{Group: group}
+		hasCommits := false
 		for tp, c := range all {
+			if !has(tp.Topic) {
+				continue
+			}
+			hasCommits = true
 			p, err := g.env.Partition(tp)
 			if err != nil {
 				continue
@@ -72,7 +77,9 @@ func (g *Groups) Lags() []Lag {
 				l.Lag += lag
 			}
 		}
-		lags = append(lags, l)
+		if hasCommits {
+			lags = append(lags, l)
+		}
 	}
 	return lags
 }

@@ -3,6 +3,7 @@ package textfile
 import (
 	"context"
 	"io/fs"
+	"math"
 	"sync/atomic"
 
 	"klogfs/logstore/locks"
@@ -20,6 +21,8 @@ type Reader struct {
 	size atomic.Pointer[announced]
 	// upperHalf is an UpperHalf.
 	upperHalf atomic.Int32
+	// end is the offset at which reads stop.
+	end atomic.Int64
 
 	// mu is held during a call. It guards the fields below.
 	mu     locks.Turn[locks.TextFileMu]
@@ -51,7 +54,18 @@ const near = 1 << 20
 
 // OpenText opens a text as a file.
 func OpenText(v Text) *Reader {
-	return &Reader{view: v, text: v.Open(), mu: locks.NewTurn[locks.TextFileMu]()}
+	r := &Reader{view: v, text: v.Open(), mu: locks.NewTurn[locks.TextFileMu]()}
+	r.StopAtKnownEnd(false)
+	return r
+}
+
+// StopAtKnownEnd makes reads end after the records that the log is known to have now, or else lets them go on.
+func (r *Reader) StopAtKnownEnd(stops bool) {
+	end := int64(math.MaxInt64)
+	if stops {
+		end = r.view.EndOffset()
+	}
+	r.end.Store(end)
 }
 
 // Again opens the same file again. Positions have the same meaning for both readers.
@@ -129,6 +143,10 @@ func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*
 		return nil, err
 	}
 	defer r.mu.Unlock()
+	r.text.SetEnd(r.end.Load())
+	if r.tail != nil {
+		r.tail.last.text.SetEnd(r.end.Load())
+	}
 	back := pos+int64(size) == r.last.pos && r.last.pos < r.last.end
 	fromEnd := r.tail != nil && pos >= max(r.size.Load().Bytes/2, r.read)
 	if back || !r.last.back && pos > r.last.pos && pos <= r.last.end+near {

@@ -34,6 +34,8 @@ type Stream interface {
 	SizeContext(ctx context.Context) (int64, error)
 	// ReadContext returns size bytes from a position, or fewer if the text ends, or if the next read fails.
 	ReadContext(ctx context.Context, pos int64, size int) (*view.Bytes, error)
+	// SetEnd is like that of a view.Reader. It is called between reads.
+	SetEnd(offset int64)
 	Close()
 }
 

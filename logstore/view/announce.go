@@ -203,10 +203,26 @@ var expansion = [format.Count]int64{
 // announced returns a size for a text that isn't measured.
 func (v *View) announced(rest remaining) int64 { return 2*(rest.known+v.estimate(rest.bytes)) + 1 }
 
+// Estimate returns the likely length of the text, without the margin of Announce.
+func (v *View) Estimate(ctx context.Context) (_ int64, err error) {
+	rest := remaining{bytes: v.views.Log.Bytes()}
+	if !v.isBehind() {
+		rest, err = v.remaining(ctx)
+	}
+	return rest.known + int64(v.TextPerByte()*float64(rest.bytes)), err
+}
+
+// TextPerByte returns the likely length of the text for a byte of the log.
+func (v *View) TextPerByte() float64 {
+	likely, _ := v.samples.perByte(v.views.Log, v.format.Format)
+	return likely
+}
+
 // estimate returns a length that the text of a part of the log hardly exceeds. The samples may have missed
 // a batch that expands a lot, so there is always room for one.
 func (v *View) estimate(bytes int64) int64 {
 	log, f := v.views.Log, v.format.Format
-	most := v.samples.perByte(log, f)*float64(bytes) + float64(log.Shared.Segments.Budget.Size()*expansion[f])
+	_, perByte := v.samples.perByte(log, f)
+	most := perByte*float64(bytes) + float64(log.Shared.Segments.Budget.Size()*expansion[f])
 	return int64(min(most, math.MaxInt64/4))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"time"
 
 	"klogfs/logstore/locks"
@@ -42,6 +43,7 @@ func (v *View) Open() *Reader {
 	r := &Reader{view: v, next: -1, mu: locks.NewTurn[locks.ReaderMu](), streaming: locks.NewTurn[locks.ReaderStreaming]()}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.stream.view = v
+	r.SetEnd(math.MaxInt64)
 	r.unregister = v.views.Log.Shared.Segments.Budget.OnDemand(func() { r.ifIdle(r.stream.freeMemory) })
 	r.idle = time.AfterFunc(idleTime, func() { r.ifIdle(r.stream.freeAhead) })
 	return r
@@ -57,6 +59,9 @@ func (r *Reader) ifIdle(free func()) {
 
 // SizeContext returns the current length of the view in bytes.
 func (r *Reader) SizeContext(ctx context.Context) (int64, error) { return r.view.SizeContext(ctx) }
+
+// SetEnd makes the text seem to end before the first batch at or after an offset. A read that begins later ends with its batch.
+func (r *Reader) SetEnd(offset int64) { r.stream.end.Store(offset) }
 
 // Close closes the reader. It waits for a read in progress.
 func (r *Reader) Close() {

@@ -90,9 +90,9 @@ func (s *sample) add(other *sample, factor float64) {
 	}
 }
 
-// perByte returns an upper estimate of how many bytes of text there are for a byte of the log. It takes new
+// perByte returns the likely and an upper estimate of how many bytes of text there are for a byte of the log. It takes new
 // samples if much of the log has changed.
-func (s *samples) perByte(log *partition.Log, f format.Format) float64 {
+func (s *samples) perByte(log *partition.Log, f format.Format) (likely, upper float64) {
 	segments := log.Segments()
 	now := stateOf(segments)
 	s.taking.Lock()
@@ -106,9 +106,9 @@ func (s *samples) perByte(log *partition.Log, f format.Format) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.found) == 0 && s.format.Schemas != nil { // the samples may still wait for a schema
-		return fallbackPerByte * decodedPerByte
+		return 1, fallbackPerByte * decodedPerByte
 	}
-	return upperRatio(s.found, f)
+	return ratios(s.found, f)
 }
 
 // take takes samples that are spread evenly over the log. After lookTime it returns, and later samples only
@@ -236,16 +236,15 @@ func (s *sample) decode(ctx context.Context, f format.Formatter, seg *segment.Se
 	return nil
 }
 
-// upperRatio returns an upper estimate of the ratio of text to log, by the ratio of the samples and how
-// much they differ from it.
-func upperRatio(found []sample, f format.Format) float64 {
+// ratios returns the samples' ratio of text to log, and an upper estimate by how much they differ from it.
+func ratios(found []sample, f format.Format) (likely, upper float64) {
 	size, text := 0.0, 0.0
 	for i := range found {
 		size += found[i].size
 		text += found[i].text[f]
 	}
 	if size == 0 {
-		return fallbackPerByte
+		return 1, fallbackPerByte
 	}
 	ratio, squares := text/size, 0.0
 	for i := range found {
@@ -253,5 +252,5 @@ func upperRatio(found []sample, f format.Format) float64 {
 		squares += rest * rest
 	}
 	const sigmas = 6
-	return 1.05*ratio + sigmas*math.Sqrt(squares)/size
+	return ratio, 1.05*ratio + sigmas*math.Sqrt(squares)/size
 }

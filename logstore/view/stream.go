@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 
 	"klogfs/batch"
 	"klogfs/logstore/partition"
@@ -44,6 +45,10 @@ type stream struct {
 	// truncation is the last truncation of the log that was applied to last.
 	truncation *partition.Truncation
 	retries    partition.Retries
+
+	// end is the offset at which reads stop. isHeld is set while the walker waits there with a batch that isn't decoded.
+	end    atomic.Int64
+	isHeld bool
 }
 
 // seek sets the position of the next read.
@@ -68,6 +73,7 @@ func (s *stream) closeWalker() {
 	s.ahead.stop()
 	s.walker.Close()
 	s.walker = nil
+	s.isHeld = false
 }
 
 // pause releases the decoder, unless the stream is within a large batch.
@@ -167,8 +173,18 @@ func (s *stream) decodeMore(ctx context.Context, b []byte) (int, error) {
 		}
 		return 0, err
 	}
-	if !s.nextBatch() {
+	if !s.isHeld && !s.nextBatch() {
 		return 0, s.leavePiece()
 	}
+	s.isHeld = s.isAtEnd()
+	if s.isHeld {
+		return 0, io.EOF
+	}
 	return s.decodeBatch(b)
+}
+
+// isAtEnd reports whether the walker's batch is beyond end, and its text would come next.
+func (s *stream) isAtEnd() bool {
+	w := s.walker
+	return w.Err == nil && w.Header.LeastOffset() >= s.end.Load() && s.textPos >= s.piece.textPos(s.pos)
 }

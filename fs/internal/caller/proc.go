@@ -6,11 +6,22 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 )
 
 // path returns the path of a file in a thread's directory.
-func (id ID) path(name string) string { return fmt.Sprintf("/proc/%d/%s", id, name) }
+func (id ID) path(name string) string {
+	if areHidden.Load() {
+		id = 0
+	}
+	return fmt.Sprintf("/proc/%d/%s", id, name)
+}
+
+var areHidden atomic.Bool
+
+// HideAll makes all callers invisible to this process. It is for IDs of an unknown PID namespace, which would name other programs.
+func HideAll() { areHidden.Store(true) }
 
 // read returns a file in a thread's directory, or "" if klogfs can't see it.
 func (id ID) read(name string) string {

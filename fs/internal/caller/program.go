@@ -3,6 +3,7 @@ package caller
 import (
 	"os"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -34,6 +35,12 @@ type Program struct {
 
 // IsCat reports whether the program is cat, which never uses mmap(2).
 func (p Program) IsCat() bool { return p.Name == "cat" }
+
+// OnlyLists reports whether the program Lists, and is no shell. A shell's tests need to know whether a file is empty, and it opens
+// files for other programs.
+func (p Program) OnlyLists() bool { return slices.Contains(listers, p.Name) }
+
+var listers = []string{"ls", "find", "du", "tree"}
 
 // uses has the known programs, with their usual arguments. They may be GNU's, busybox's or those of uutils. Only programs that
 // work with an estimated size are listed. The opposite list can't exist: most of those are called python3, node or java.

@@ -5,7 +5,8 @@
 // and passes it to FS.serve (fs.go), which takes the same steps for all. The other files each keep some state:
 //
 //	nodes.go     the nodes that the kernel knows, with nodes_expiry.go and nodes_eviction.go
-//	growing.go   files that grow; events.go makes their inotify events, and growing_size.go keeps their sizes right
+//	growing.go   files that grow; events.go makes their inotify events, and growing_size.go keeps their sizes right,
+//	             or else growing_kept.go
 //	child.go     the requests of the child process, which both need
 //	locks.go     flock(2) and fcntl(2)
 //	release.go   waiting for the RELEASE of a file that was just closed

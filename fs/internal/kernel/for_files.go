@@ -71,6 +71,9 @@ func (f *FS) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.Rea
 		return fuse.ReadResultData(nil), status
 	}
 	f.Metrics.read.Add(int64(result.Size()))
+	if !r.FillsPages {
+		f.Nodes.noteRead(r, own.Offset+uint64(result.Size()))
+	}
 	if room != nil {
 		return inRoom(room, result)
 	}

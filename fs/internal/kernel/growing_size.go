@@ -3,10 +3,12 @@ package kernel
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/touch"
 	"klogfs/internal/base/timelimit"
 )
@@ -44,7 +46,7 @@ import (
 // A program waits for these calls of the child.
 const (
 	resizeLimit = time.Second
-	dropLimit   = 10 * time.Second // it waits for the pages that are being read, and its failure is the program's
+	dropLimit   = 10 * time.Second // it waits for the pages that are being read
 )
 
 // sizeInKernel is what klogfs knows about the kernel's copy of a node.
@@ -61,6 +63,8 @@ type sizeInKernel struct {
 	timeSet <-chan struct{}
 	// pageReads counts the reads that fill the page cache. The pages of the first droppedReads are gone.
 	pageReads, droppedReads uint64
+	// readTo has the position that a thread has reached with read(2), if that is beyond attr.
+	readTo map[caller.ID]uint64
 }
 
 // countPageRead must be called before a node gets a read that fills the page cache.
@@ -81,7 +85,7 @@ func (k *Nodes) mayGetZeros(id uint64) bool {
 }
 
 // prepareForSize waits until the kernel can get the attributes of a growing node. If the child is stuck, Read refuses
-// sendfile(2), and programs go on with read(2). Cached pages are sent without a Read, so with those the request fails.
+// sendfile(2), and programs go on with read(2). Cached pages are sent without a Read, so with those the node keeps its size.
 func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) fuse.Status {
 	n, reads := f.Nodes.outdatedPages(r, id, attr.Size)
 	if n == nil {
@@ -89,9 +93,8 @@ func (f *FS) prepareForSize(r *Request, id uint64, attr *fuse.Attr) fuse.Status 
 	}
 	if reads > 0 {
 		if err := f.dropPages(n); err != nil {
-			f.opts.Log.Error("stat fails: klogfs-inotify can't drop the cached pages of a view that has grown; close the view",
-				slog.String("name", n.file.name), slog.Any("cause", err))
-			return fuse.EIO
+			f.opts.Log.Warn("an open view keeps its size: klogfs-inotify can't drop its cached pages", slog.String("name", n.file.name), slog.Any("cause", err))
+			return f.keepSize(r, n, attr)
 		}
 		f.Nodes.notePagesDropped(n, reads)
 	}
@@ -134,7 +137,11 @@ func (k *Nodes) outdatedPages(r *Request, id, size uint64) (n *growingNode, read
 }
 
 func (f *FS) dropPages(n *growingNode) error {
-	ctx, cancel := context.WithTimeout(context.Background(), timelimit.Of(dropLimit))
+	limit := dropLimit
+	if f.Nodes.mayGetZeros(n.id) { // the child has just failed
+		limit = resizeLimit
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timelimit.Of(limit))
 	defer cancel()
 	return f.insist(ctx, alias{n, touch.Open}, 0)
 }
@@ -159,6 +166,7 @@ func (k *Nodes) noteAnswer(r *Request, n *growingNode, attr *fuse.Attr) bool {
 	n.attr = *attr
 	n.growth = r.Growth
 	n.answered = time.Now()
+	maps.DeleteFunc(n.readTo, func(_ caller.ID, end uint64) bool { return end <= attr.Size })
 	return n.isResizing
 }
 

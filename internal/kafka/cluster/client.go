@@ -41,15 +41,15 @@ func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, 
 }
 
 // DialAndList is like Dial, but saves a round trip for a caller that needs all topics next: see TakeListing. Several brokers aren't
-// asked for them, because all are asked at once, and the list can be long.
-func DialAndList(ctx context.Context, brokers []string, config login.Config) (*Client, error) {
-	if len(brokers) > 1 {
+// asked for them, because all are asked at once, and the list can be long. If names are given, it asks only for these.
+func DialAndList(ctx context.Context, brokers []string, config login.Config, names ...string) (*Client, error) {
+	if names == nil && len(brokers) > 1 {
 		return Dial(ctx, brokers, config)
 	}
-	return dial(ctx, brokers, config, nil)
+	return dial(ctx, brokers, config, names)
 }
 
-// A Listing is the metadata of all topics, and when it was asked for.
+// A Listing is the metadata of the topics that DialAndList has asked for, and when it was asked for.
 type Listing struct {
 	Metadata
 	Asked time.Time
@@ -109,7 +109,7 @@ func (c *Client) identify(ctx context.Context, names []string) (err error) {
 			c.offered.versions = c.pool.Broker(r.seed.Address).Versions()
 			c.offered.asked = time.Now()
 			c.peers.AskFirst(r.seed)
-			if m := c.noteMetadata(r.metadata); names == nil {
+			if m := c.noteMetadata(r.metadata); names == nil || len(names) > 0 {
 				c.listing.Store(&Listing{m, asked})
 			}
 			return nil

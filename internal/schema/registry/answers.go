@@ -106,6 +106,7 @@ func (all *answers) get(id schema.ID) *answer {
 	case frozen:
 		a = all.add(id, nil)
 	default:
+		all.e.r.shown.add(id)
 		s, err := all.e.r.findFor(id, all.e.tp, all.areForKeys())
 		a = all.add(id, newAnswer(id, s, err))
 	}

@@ -53,6 +53,7 @@ func (e *Encoder) lookUp(name schemaName, mayLack bool) (*answer, error) {
 		id.Number = number
 	}
 	s, err := e.r.findFor(id, e.tp, name.side == keySide)
+	s, err = e.r.shown.only(e.r.ctx, id, e.tp, s, err)
 	a := newAnswer(id, s, err)
 	if a.err != nil && name.id == id && !errors.Is(a.err, schema.ErrUnavailable) {
 		return nil, fmt.Errorf("%w; if the ID is from another registry, name a subject with --%s-schema, or remove it from decoded.%s", a.err, name.side.name, name.side.about)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
@@ -12,7 +13,12 @@ import (
 // Latest looks for the latest version of a subject that isn't deleted, as schema.Lookup describes it. It returns an error if
 // it can't tell whether there is one, or if the topic can't use it.
 func (r *Registry) Latest(subject string, tp naming.TopicPartition) (schema.Lookup, error) {
+	if !r.shown.hasSubject(subject) {
+		return schema.Lookup{}, nil
+	}
 	found, err := r.askLatest(subject, tp)
+	found.Candidates = slices.DeleteFunc(slices.Clone(found.Candidates), func(other string) bool { return !r.shown.hasSubject(other) })
+	r.shown.add(schema.ID{Number: found.ID})
 	switch {
 	case err != nil:
 		return schema.Lookup{}, err

@@ -63,6 +63,8 @@ type Registry struct {
 	asked    *asked
 	decoders *decoders
 	encoders compiler[schema.Encoder]
+	// shown is nil unless ShowOnly was called.
+	shown *Shown
 
 	mu sync.Mutex
 	// These have the schemas that were logged because they are missing, and because a record didn't fit.
@@ -115,7 +117,8 @@ func (r *Registry) Find(id schema.ID, tp naming.TopicPartition) (*schema.Schema,
 			return nil, err
 		}
 	}
-	return schema.Pair(values, keys)
+	pair, err := schema.Pair(values, keys)
+	return r.shown.only(r.ctx, id, tp, pair, err)
 }
 
 // findFor returns the schema for the keys of a partition, or else for its values.

@@ -11,7 +11,7 @@
 //	checkpoints     ^             ^            ^
 //	their offsets   0,0           3,1          4,4
 //
-// An open, a request for the size and a read at the end each take a snapshot: the end offset of each partition. The records between
+// An open, a request for the size and a follower's read at the end each take a snapshot: the end offset of each partition. The records between
 // two snapshots are a round. A merge sorts one round in the background, a little ahead of the reader, and cuts its lines into pieces of
 // about 512 KiB. The reader takes each piece, notes its position and checksum in the index, and puts it into a cache. At the start of
 // a round, and every 4 MiB or more, the index also keeps a checkpoint: the next offset of each partition. A read that goes back gets
@@ -25,7 +25,7 @@
 //	logs.go       the partitions, and their snapshots
 //	rounds.go     where the rounds end
 //	merge.go      a merge, which makes pieces; scheduler.go limits the merges of wide topics
-//	index.go      the index, with its checkpoints
+//	index.go      the index, with its checkpoints; packed.go keeps their offsets small
 //	cache.go      a piece, and the cache of those that were used last
 //	read.go       reading at a position; reader.go: an open file; follower.go: only new records
 //	size.go       the estimated and the exact size, and the numbering

@@ -25,7 +25,8 @@ func (all *Texts) Follow(ctx context.Context, first source.Partition, f format.F
 	if err := t.open(ctx); err != nil {
 		return nil, err
 	}
-	t.index.next = checkpoint{from: t.ends(), ends: t.ends()}
+	t.index.next.from = t.ends()
+	t.index.beginRound(t.ends())
 	return &follower{Text: t}, nil
 }
 

@@ -19,6 +19,8 @@ import (
 const (
 	// The first piece of a merge is small, so that head needn't wait. Each further one is twice as large, up to mostPiece.
 	firstPiece, mostPiece = 32 << 10, 512 << 10
+	// Outside the cache, each open text holds up to heldPieces. Its pieces shrink, so that those of all fit into heldBytes.
+	heldPieces, heldBytes = 5, 32 << 20
 	// A merge stops and frees its memory if its reader pauses for longPause, or for shortPause while other merges run.
 	shortPause, longPause = time.Second, 30 * time.Second
 )
@@ -56,8 +58,16 @@ func (m *merge) leadsTo(piecePos, checkpointPos int64) bool {
 	return m != nil && m.pos <= piecePos && piecePos < m.end && checkpointPos-m.pos <= 2*leastSpacing
 }
 
-func (t *Text) merger() *search.Merger {
-	return &search.Merger{Info: t.all.Info, Budget: t.all.budget, Times: t.times, Report: t.noteSkipped}
+// largestPiece returns the size up to which new pieces may grow now.
+func (all *Texts) largestPiece() int {
+	return int(min(max(all.shareOf(heldBytes)/heldPieces, firstPiece), mostPiece))
+}
+
+// merger returns one for a reader that is known to want some bytes.
+func (t *Text) merger(wanted int64) *search.Merger {
+	return &search.Merger{
+		Info: t.all.Info, Budget: t.all.budget, Times: t.times, Wanted: wanted, LongestRun: t.all.largestPiece(), Report: t.noteSkipped,
+	}
 }
 
 // noteSkipped notes the damage that a merge skips. Deleted records are no news.
@@ -166,7 +176,7 @@ func (m *merge) take(ctx context.Context) (*piece, error) {
 }
 
 // makeNew makes new pieces, which end between two records.
-func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []search.Range) error {
+func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []search.Range, largest func() int) error {
 	next := make(offsets, len(ranges))
 	for i, r := range ranges {
 		next[i] = r.From
@@ -175,7 +185,7 @@ func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []sea
 	size := firstPiece
 	send := func() error {
 		p := &piece{text: text, next: slices.Clone(next)}
-		size = min(2*size, mostPiece)
+		size = min(2*size, largest())
 		text = nil
 		return m.send(ctx, p)
 	}

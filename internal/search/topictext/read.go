@@ -86,6 +86,7 @@ func (t *Text) newPiece(ctx context.Context) (*piece, error) {
 			continue
 		}
 		t.index.add(p)
+		t.index.limitRounds(max(t.all.shareOf(roundsBytes), leastRoundsBytes))
 		if len(p.text) > 0 {
 			return t.all.cache.add(t, p), nil
 		}
@@ -100,9 +101,9 @@ func (t *Text) mergeOn(ctx context.Context) (bool, error) {
 			return false, err
 		}
 		if ranges != nil {
-			merger := t.merger()
+			merger := t.merger(x.end - x.round.start)
 			m := &merge{pos: x.end, end: openEnd, due: mostPiece}
-			t.startMerge(m, ranges, func(ctx context.Context) error { return m.makeNew(ctx, merger, ranges) })
+			t.startMerge(m, ranges, func(ctx context.Context) error { return m.makeNew(ctx, merger, ranges, t.all.largestPiece) })
 			return true, nil
 		}
 		t.endRound()
@@ -151,11 +152,12 @@ func (t *Text) oldPiece(ctx context.Context, pos int64) (*piece, error) {
 // mergeAgain starts a merge at a piece with a checkpoint, for a later position.
 func (t *Text) mergeAgain(ctx context.Context, first int, wanted int64) error {
 	entries := t.index.restOfRound(first)
-	ranges, err := t.ranges(ctx, entries[0].checkpoint.from, entries[0].checkpoint.ends)
+	at := entries[0].checkpoint()
+	ranges, err := t.ranges(ctx, at.from, at.ends)
 	if err != nil {
 		return err
 	}
-	merger := t.merger()
+	merger := t.merger(wanted)
 	last := entries[len(entries)-1]
 	m := &merge{pos: entries[0].pos, end: last.pos + int64(last.size), due: wanted - entries[0].pos + leastSpacing}
 	t.startMerge(m, ranges, func(ctx context.Context) error { return m.makeAgain(ctx, merger, ranges, entries) })
@@ -175,7 +177,7 @@ func (t *Text) takeAgain(ctx context.Context) (*piece, error) {
 // otherwise start a merge for each piece.
 func (t *Text) takeUpToCheckpoint(ctx context.Context, after int) {
 	for _, e := range t.index.entries[after+1:] {
-		if e.checkpoint != nil || e.pos-t.index.entries[after].pos > leastSpacing {
+		if e.from != nil || e.pos-t.index.entries[after].pos > leastSpacing {
 			return
 		}
 		p, err := t.takeAgain(ctx)

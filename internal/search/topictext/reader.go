@@ -3,7 +3,6 @@ package topictext
 import (
 	"context"
 	"sync/atomic"
-	"time"
 
 	"klogfs/internal/source"
 	"klogfs/logstore/textfile"
@@ -16,13 +15,12 @@ type Reader struct {
 	// isMisled is set if the program may take the estimate for the length.
 	isMisled atomic.Bool
 
-	// The text's mu guards these. next is where the last read has ended, at the time read.
+	// stops is set if a read at the end takes no snapshot.
+	stops atomic.Bool
+	// The text's mu guards these. next is where the last read has ended.
 	next int64
-	read time.Time
 	// hasJumped is set once a read has begun elsewhere.
 	hasJumped bool
-	// hasRefreshed is set if a read has taken a snapshot since the last one that has found the end.
-	hasRefreshed bool
 }
 
 // Open opens the text, which then has all records that exist now. It returns fs.ErrClosed if all its readers were closed.
@@ -38,6 +36,9 @@ func (r *Reader) Close() { r.close() }
 
 // SetUpperHalf is like that of a textfile.Reader, but no position can count from the end.
 func (r *Reader) SetUpperHalf(u textfile.UpperHalf) { r.isMisled.Store(u != textfile.FromStart) }
+
+// StopAtKnownEnd is like that of a textfile.Reader. Each size is a snapshot, so the end moves on by itself.
+func (r *Reader) StopAtKnownEnd(stops bool) { r.stops.Store(stops) }
 
 // ReadText is like that of a source.TextReader. A canceled read doesn't affect later ones.
 func (r *Reader) ReadText(ctx context.Context, pos int64, size int) ([]byte, *view.Bytes, error) {
@@ -67,7 +68,6 @@ func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*
 	}
 	b.B = b.B[:n]
 	r.next = pos + int64(n)
-	r.read = time.Now()
 	return b, nil
 }
 
@@ -100,7 +100,7 @@ func (r *Reader) checkRead(ctx context.Context, pos int64, size int) error {
 func (r *Reader) readInto(ctx context.Context, dest []byte, pos int64, pages bool) (n int, err error) {
 	readsOn := !pages && pos == r.next
 	r.hasJumped = r.hasJumped || !readsOn
-	if pages { // they must agree with the size that the kernel has
+	if pages || r.stops.Load() { // pages must agree with the size that the kernel has
 		n, err = r.fill(ctx, dest, pos)
 	} else {
 		n, err = r.fillOrRefresh(ctx, dest, pos)
@@ -121,20 +121,14 @@ func (r *Reader) readInto(ctx context.Context, dest []byte, pos int64, pages boo
 	return n, nil
 }
 
-// fillOrRefresh is like fill, but takes a snapshot if it begins at the end. It does so only once for a program that reads on at
-// once: otherwise cat would never reach the end of a busy topic.
+// fillOrRefresh is like fill, but takes a snapshot if it begins at the end.
 func (r *Reader) fillOrRefresh(ctx context.Context, dest []byte, pos int64) (int, error) {
-	const atOnce = 100 * time.Millisecond
 	n, err := r.fill(ctx, dest, pos)
 	if n > 0 || err != nil {
 		return n, err
 	}
-	if !r.hasRefreshed || time.Since(r.read) > atOnce {
-		if err := r.refresh(ctx, false); err != nil {
-			return 0, err
-		}
-		n, err = r.fill(ctx, dest, pos)
+	if err := r.refresh(ctx, false); err != nil {
+		return 0, err
 	}
-	r.hasRefreshed = n > 0
-	return n, err
+	return r.fill(ctx, dest, pos)
 }

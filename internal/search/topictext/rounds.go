@@ -70,13 +70,7 @@ func (t *Text) lowerEnds(ctx context.Context) error {
 		}
 		return ends
 	}
-	x := &t.index
-	x.next.ends = lower(x.next.ends)
-	for _, e := range x.entries {
-		if e.checkpoint != nil && e.round == x.next.round {
-			e.checkpoint.ends = x.next.ends
-		}
-	}
+	t.index.lowerEnds(lower(t.index.next.ends))
 	for i := range t.roundEnds {
 		t.roundEnds[i].ends = lower(t.roundEnds[i].ends)
 	}

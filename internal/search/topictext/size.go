@@ -1,6 +1,7 @@
 package topictext
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -9,6 +10,7 @@ import (
 
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/source"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )
 
@@ -60,6 +62,39 @@ func (t *Text) estimate() int64 {
 	return int64(min(2*most, math.MaxInt64/2)) / page * page
 }
 
+// Estimate is like that of a source.Text. It fetches no records.
+func (t *Text) Estimate(ctx context.Context) (int64, error) {
+	if err := t.lock(ctx); err != nil {
+		return 0, err
+	}
+	defer t.unlock()
+	if err := t.resolve(ctx); err != nil {
+		return 0, err
+	}
+	offsets, bytes := t.unread()
+	if offsets == 0 {
+		return 0, nil
+	}
+	largest := slices.MaxFunc(t.logs, func(a, b log) int { return cmp.Compare(a.Bytes, b.Bytes) })
+	if perByte := t.all.Source.TextPerByte(largest.Partition, t.format); perByte > 0 && bytes > 0 {
+		return max(int64(perByte*float64(bytes)), 1), nil
+	}
+	return t.guess(offsets, bytes), nil
+}
+
+// guess returns the length of a text of which no record was seen. It assumes large batches without compression.
+func (t *Text) guess(offsets, bytes int64) int64 {
+	const (
+		// These are bytes for each record: in a log of unknown size, for its framing there, and for the other fields of its JSON.
+		usualRecord, framing, fields = 100, 8, 150
+	)
+	data := max(cmp.Or(bytes, usualRecord*offsets)-framing*offsets, offsets)
+	if t.format == format.JSONL {
+		return data + fields*offsets
+	}
+	return data + offsets
+}
+
 // Unmeasured is like that of a source.Text. Announce must come first.
 func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
 	if err := t.lock(ctx); err != nil {
@@ -74,7 +109,8 @@ func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
 		return bytes, err
 	}
 	err = t.resolve(ctx)
-	return max(bytes, t.unreadBytes()), err
+	_, unread := t.unread()
+	return max(bytes, unread), err
 }
 
 // unmeasuredLogs returns about how many bytes addUp would read.
@@ -176,21 +212,21 @@ func (t *Text) countOn(ctx context.Context, bytes int64, from offsets) (int64, e
 	if ranges == nil {
 		return bytes, err
 	}
-	err = t.merger().Merge(ctx, ranges, func(_ int, lines []byte, _ int64) error {
+	err = t.merger(math.MaxInt32).Merge(ctx, ranges, func(_ int, lines []byte, _ int64) error {
 		bytes += int64(len(lines))
 		return nil
 	})
 	return bytes, err
 }
 
-// unreadBytes returns about how much of the logs a merge reads from the end of the index on. The logs must be resolved.
-func (t *Text) unreadBytes() int64 {
-	var sum float64
+// unread returns about how much of the logs a merge reads from the end of the index on. The logs must be resolved.
+func (t *Text) unread() (offsets, bytes int64) {
 	for i, l := range t.logs {
-		offsets := min(l.End, l.to) - max(l.Start, l.from, t.index.next.from.of(i))
-		sum += float64(l.Bytes) * float64(max(offsets, 0)) / float64(max(l.End-l.Start, 1))
+		left := max(min(l.End, l.to)-max(l.Start, l.from, t.index.next.from.of(i)), 0)
+		offsets += left
+		bytes += int64(float64(l.Bytes) * float64(left) / float64(max(l.End-l.Start, 1)))
 	}
-	return int64(sum)
+	return offsets, bytes
 }
 
 // checkJump returns ErrTooLarge if skipping some bytes after the index would read too much of the logs.
@@ -198,7 +234,8 @@ func (t *Text) checkJump(ctx context.Context, skipped int64) error {
 	if err := t.resolve(ctx); err != nil {
 		return err
 	}
-	unread := float64(t.unreadBytes())
+	_, bytes := t.unread()
+	unread := float64(bytes)
 	cost := float64(skipped)
 	if t.size.isExact {
 		cost *= unread / float64(max(t.size.bytes-t.index.end, 1))

@@ -38,6 +38,8 @@ type Texts struct {
 	budget    *search.Budget
 	cache     *cache
 	scheduler *scheduler
+	// opened counts the texts that have a reader.
+	opened atomic.Int64
 	// damaged has the IDs of the first partitions of the topics in which a merge has skipped damage.
 	damaged sync.Map
 }
@@ -46,6 +48,9 @@ type Texts struct {
 func New(opts Options) *Texts {
 	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache(), scheduler: newScheduler()}
 }
+
+// shareOf returns how much of some memory each open text may use.
+func (all *Texts) shareOf(bytes int64) int64 { return bytes / max(all.opened.Load(), 1) }
 
 // A Text is the selected records of a topic. It is safe for concurrent use.
 type Text struct {
@@ -110,10 +115,17 @@ func (t *Text) open(ctx context.Context) error {
 		return err
 	}
 	defer t.unlock()
-	if err := t.refresh(ctx, true); err != nil {
+	err := t.refresh(ctx, true)
+	if errors.Is(err, source.ErrTimeout) && t.readers > 0 { // tail -F would take the file for gone, and then start over
+		err = nil
+	}
+	if err != nil {
 		return err
 	}
 	t.addRoundEnd(0)
+	if t.readers == 0 {
+		t.all.opened.Add(1)
+	}
 	t.readers++
 	return nil
 }
@@ -127,6 +139,7 @@ func (t *Text) close() {
 		return
 	}
 	t.isClosed = true
+	t.all.opened.Add(-1)
 	t.stopMerge()
 	t.setCurrent(nil)
 	t.all.cache.removeAll(t)

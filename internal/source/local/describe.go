@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -18,7 +19,8 @@ import (
 )
 
 func (s *Store) describe(st *tree.Status) {
-	for _, dir := range s.Usage() {
+	for _, dir := range s.UsageOf(s.Shows) {
+		st.Recovering += dir.Recovering
 		st.Segments += dir.Segments
 		st.Bytes += dir.Bytes
 		st.CorruptBatches += dir.CorruptBatches
@@ -36,10 +38,13 @@ func (s *Store) describe(st *tree.Status) {
 	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()
 	st.Stopped = s.IsStopped()
 	st.AcceptLoss = s.AcceptsLoss()
-	st.CleanupWaits = tree.CleanupWaitsOf(s.Store)
-	var read partition.Progress
-	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {
+	st.CleanupWaits = tree.CleanupWaitsOf(s.withoutHidden(s.WaitingTopics()))
+	if st.Recovering > 0 {
+		_, read := s.Recovery()
 		st.Recovery = &read
+	}
+	if s.only != nil {
+		s.narrowStatus(st)
 	}
 	if s.Endpoint != nil {
 		st.Listen = s.Endpoint.Listening()
@@ -56,23 +61,30 @@ func (s *Store) Status() (st tree.Status, _ error) {
 }
 
 // RunPass implements source.Keeper.
-func (s *Store) RunPass(ctx context.Context, command string) (err error) {
+func (s *Store) RunPass(ctx context.Context, command string) error {
 	name, patterns, _ := strings.Cut(command, " ")
-	topics := source.Topics(strings.Fields(patterns))
-	has := func(topic string) bool { return len(topics) == 0 || topics.Has(topic) }
-	switch strings.ToLower(name) {
-	case "clean":
-		if err = s.checkTopics(topics); err == nil {
-			_, err = s.ApplyRetentionToTopics(has)
-		}
-	case "compact":
-		if err = s.checkTopics(topics); err == nil {
-			_, err = s.CompactTopics(ctx, has)
-		}
-	default:
-		err = fmt.Errorf("unknown command %q, use clean or compact: %w", command, syscall.EINVAL)
+	name = strings.ToLower(name)
+	if name != "clean" && name != "compact" {
+		return fmt.Errorf("unknown command %q, use clean or compact: %w", command, syscall.EINVAL)
 	}
+	topics := source.Topics(strings.Fields(patterns))
+	if err := s.checkTopics(topics); err != nil {
+		return err
+	}
+	has := func(topic string) bool { return s.Shows(topic) && (len(topics) == 0 || topics.Has(topic)) }
+	if name == "clean" {
+		pass, err := s.ApplyRetentionToTopics(has)
+		s.askedRetention.Store(&pass)
+		return err
+	}
+	summary, err := s.CompactTopics(ctx, has)
+	s.askedCompaction.Store(&summary)
 	return err
+}
+
+// MeasureSizes implements source.Keeper.
+func (s *Store) MeasureSizes(ctx context.Context) (int64, error) {
+	return s.MeasureSizesOf(ctx, s.Shows)
 }
 
 // checkTopics returns an error for a malformed pattern, and for a name that no topic has.
@@ -84,7 +96,7 @@ func (s *Store) checkTopics(topics source.Topics) error {
 		if source.IsPattern(name) {
 			continue
 		}
-		if _, err := s.Store.Topic(name); err != nil {
+		if _, err := s.Store.Topic(name); err != nil || !s.Shows(name) {
 			return fmt.Errorf("there is no topic %q: %w", name, syscall.EINVAL)
 		}
 	}
@@ -92,15 +104,19 @@ func (s *Store) checkTopics(topics source.Topics) error {
 }
 
 // LogSizes implements source.Keeper.
-func (s *Store) LogSizes(has func(topic string) bool) (all []partition.Status, _ error) {
-	for _, p := range s.Store.Partitions() {
-		if tp := p.TopicPartition(); has(tp.Topic) {
-			all = append(all, partition.Status{
-				Topic: tp.Topic, Partition: tp.Partition, LogDir: location.Show(p.LogDir()), Bytes: p.Bytes(), CorruptBatches: p.CorruptBatches(),
-			})
-		}
+func (s *Store) LogSizes(has func(topic string) bool) ([]partition.Status, error) {
+	parts := slices.DeleteFunc(slices.Clone(s.Store.Partitions()), func(p *logstore.Partition) bool { return !has(p.TopicPartition().Topic) })
+	return logSizes(parts), nil
+}
+
+func logSizes(parts []*logstore.Partition) (all []partition.Status) {
+	for _, p := range parts {
+		tp := p.TopicPartition()
+		all = append(all, partition.Status{
+			Topic: tp.Topic, Partition: tp.Partition, LogDir: location.Show(p.LogDir()), Bytes: p.Bytes(), CorruptBatches: p.CorruptBatches(),
+		})
 	}
-	return all, nil
+	return all
 }
 
 func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {

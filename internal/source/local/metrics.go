@@ -22,8 +22,9 @@ func (s *Store) collect(to metric.To) {
 		writable = 1
 	}
 	to.Gauge("klogfs_writable", "1 if the store is writable, otherwise 0.", writable)
-	to.Gauge("klogfs_topics", "Topics.", int64(len(s.Topics())))
-	for _, u := range s.Usage() {
+	topics := slices.DeleteFunc(s.Topics(), func(t logstore.Topic) bool { return !s.Shows(t.Name) })
+	to.Gauge("klogfs_topics", "Topics.", int64(len(topics)))
+	for _, u := range s.UsageOf(s.Shows) {
 		s.collectDir(to, u)
 	}
 	_, read := s.Recovery()
@@ -69,7 +70,7 @@ func (s *Store) collectDir(to metric.To, u logstore.DirUsage) {
 const maxGroups = 100
 
 func (s *Store) collectLags(to metric.To) {
-	lags := slices.DeleteFunc(s.GroupLags(), func(l groups.Lag) bool { return !utf8.ValidString(l.Group) }) // labels must be UTF-8
+	lags := slices.DeleteFunc(s.GroupLags(s.Shows), func(l groups.Lag) bool { return !utf8.ValidString(l.Group) }) // labels must be UTF-8
 	slices.SortFunc(lags, func(a, b groups.Lag) int { return cmp.Compare(b.Lag, a.Lag) })
 	byLabel := map[string]int64{} // a name may be the escaped form of another
 	for _, l := range lags[:min(len(lags), maxGroups)] {

@@ -24,8 +24,9 @@ func addMissing(logs []source.State, holdings []logstore.Holding) []source.State
 	var missing []source.State
 	for _, h := range holdings {
 		for _, number := range h.Copying {
-			i, _ := find(h.Topic, number)
-			logs[i].Err = cmp.Or(logs[i].Err, errCopying(h.Topic, number))
+			if i, isPresent := find(h.Topic, number); isPresent {
+				logs[i].Err = cmp.Or(logs[i].Err, errCopying(h.Topic, number))
+			}
 		}
 		for _, number := range h.Missing {
 			if _, isIgnored := find(h.Topic, number); !isIgnored {

@@ -20,6 +20,7 @@ import (
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/grouplog"
 	"klogfs/logstore"
+	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 )
@@ -42,6 +43,11 @@ type Store struct {
 	seen *sync.Map
 	// origin returns the ID of the cluster whose records these are, or "".
 	origin func() string
+	// only is nil unless the store is narrowed.
+	only func(topic string) bool
+	// These are the results of RunPass.
+	askedRetention  atomic.Pointer[logstore.RetentionPass]
+	askedCompaction atomic.Pointer[clean.Summary]
 }
 
 // Open opens log directories.
@@ -76,9 +82,13 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
 	s.Can = source.Abilities{
 		Describe: s.describe, Metrics: s.collect,
-		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
+		RoomForConfig: store.RoomForConfig, Raw: store, AfterTopicChange: store.AfterTopicChange,
+		RunPass: s.RunPass, MeasureSizes: s.MeasureSizes,
+		Monitor: s.Monitor, Narrow: s.narrow, Gaps: s.gaps, CheckCommits: s.checkCommits,
 		KnownEnd: knownEnd, PollEnds: s.pollEnds,
-		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
+		WholeTopics: &source.WholeTopics{
+			Bounds: s.topicBounds, NewReader: newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize, TextPerByte: textPerByte,
+		},
 	}
 	if store.IsMirror() {
 		s.Can.Mirror = mirrorStatus(store, d)

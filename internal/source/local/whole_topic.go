@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/base/location"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -112,4 +113,12 @@ func unmeasured(ctx context.Context, logs []source.Bounds, f format.Format, only
 		sum += bytes
 	}
 	return sum, nil
+}
+
+func textPerByte(of source.Partition, f format.Format) float64 {
+	p := of.(localPartition)
+	if location.IsBucket(p.LogDir()) {
+		return 0
+	}
+	return p.Partition.Select(f, view.Everything()).TextPerByte()
 }

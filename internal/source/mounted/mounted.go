@@ -6,6 +6,7 @@
 //	files.go             reading and writing files, and what their errnos mean
 //	topics.go            topics; log.go: partitions; groups.go: consumer groups
 //	raw.go               the batches of log directories; fetch.go: those of a cluster
+//	selection.go         the batches of log directories, if the mount shows only some topics
 //	destination.go       a topic to produce to
 //	partition_writer.go  one of its partitions
 //	quotas.go            the quotas that slow down the mount of a cluster
@@ -129,7 +130,10 @@ func (m *Mount) isCluster() bool { return m.status.Cluster != nil }
 func (m *Mount) Info() source.Info {
 	info := source.Info{
 		Name: m.name, What: "a mount", LogDirs: m.status.LogDirs, SkipCorrupt: m.opts.SkipCorrupt, Readers: local.Readers(),
-		Partitioner: m.opts.Partitioner,
+		Partitioner: m.opts.Partitioner, IsSelection: m.status.Selection,
+	}
+	if m.status.Selection && !m.isCluster() { // no command may go around the mount
+		info.LogDirs = []string{m.path(tree.RawDir)}
 	}
 	if m.isCluster() {
 		info.Timeout, info.Volatile, info.Readers = time.Duration(m.status.Cluster.TimeoutMs)*time.Millisecond, true, fetched.Readers()
@@ -141,6 +145,9 @@ func (m *Mount) Info() source.Info {
 func (m *Mount) Watch(topics source.Topics) source.Watcher {
 	if m.isCluster() {
 		return &fetchWatcher{m, fetched.NewCatalog(topics, batch.NewBudget(m.opts.DecodeBudget))}
+	}
+	if m.status.Selection && m.mayLackPartitions() {
+		return &gapsWatcher{rawWatcher: rawWatcher{m: m, topics: topics}}
 	}
 	return &rawWatcher{m: m, topics: topics}
 }
@@ -214,7 +221,7 @@ func (m *Mount) FindSubject(_ context.Context, subject string, tp naming.TopicPa
 	return found, err
 }
 
-// ReadSetAside parses tree.SetAsideFile, which only the mount of a bucket has.
+// ReadSetAside parses tree.SetAsideFile, which not every mount has.
 func (m *Mount) ReadSetAside(entries any) error {
 	return tree.ReadJSON(m.path(tree.SetAsideFile), entries)
 }

@@ -42,9 +42,13 @@ func (m *Mount) openRaw(has func(topic string) bool) (*local.Store, error) {
 	dirs, opts := []string{m.path(tree.RawDir)}, m.opts.Options
 	opts.ReadOnly, opts.MustExist, opts.Background, opts.Topics = true, true, false, has
 	opts.AcceptLoss = opts.AcceptLoss || m.status.AcceptLoss
-	if !m.opts.Follow && canBypass(dirs[0], m.status.LogDirs) {
+	switch {
+	case m.status.Selection:
+		opts.Disk = selectionDisk{raw: dirs[0]}
+		opts.HasWriter = HasWriter
+	case !m.opts.Follow && canBypass(dirs[0], m.status.LogDirs):
 		dirs = m.status.LogDirs
-	} else {
+	default:
 		opts.Disk = RawDisk{}
 		opts.HasWriter = HasWriter
 	}

@@ -24,13 +24,26 @@ func (m *Mount) TopicNames(context.Context) ([]string, error) {
 	if err != nil || !m.mayLackPartitions() {
 		return names, err
 	}
+	described, err := m.describedTopics()
+	names = append(names, described...)
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// describedTopics returns some topics, among them those whose partitions are all on other disks.
+func (m *Mount) describedTopics() (names []string, _ error) {
+	if m.status.Selection {
+		gaps, err := m.readGaps()
+		for _, t := range gaps.Partial {
+			names = append(names, t.Topic)
+		}
+		return names, err
+	}
 	store, err := m.openRaw(func(string) bool { return false })
 	if err != nil {
 		return nil, err
 	}
-	names = append(names, store.KnownTopics()...)
-	slices.Sort(names)
-	return slices.Compact(names), store.Close()
+	return store.KnownTopics(), store.Close()
 }
 
 // mayLackPartitions reports whether the mount shows log directories of another process. It has no directory for a topic whose
@@ -50,6 +63,9 @@ func (m *Mount) Topic(ctx context.Context, name string) (logstore.Topic, error) 
 	st, err := m.topicStatus(name)
 	if !errors.Is(err, logstore.ErrUnknownTopic) || !m.mayLackPartitions() {
 		return st.Topic, err
+	}
+	if m.status.Selection {
+		return m.absentTopic(name)
 	}
 	store, err := m.openRaw(func(topic string) bool { return topic == name })
 	if err != nil {

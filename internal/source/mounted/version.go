@@ -44,7 +44,7 @@ func (m *Mount) versionError(which string) error {
 		"or run klogfs umount %s, also for each bind mount, and then repeat klogfs mount", m.name, which, usertext.ShellPath(m.name))
 }
 
-// CheckRaw returns an error if a log directory is raw/ of a mount with another version.
+// CheckRaw returns an error if a log directory is raw/ of a mount with another version, or with only some topics.
 func CheckRaw(dir string) error {
 	dir, _ = disk.Resolve(dir) // opening the directory reports that error
 	if filepath.Base(dir) != tree.RawDir {
@@ -52,6 +52,9 @@ func CheckRaw(dir string) error {
 	}
 	point := filepath.Dir(dir)
 	m := &Mount{name: point, point: point}
+	if st, err := m.readStatus(); err == nil && st.Selection {
+		return fmt.Errorf("%s shows only some topics, so its raw/ is no log directory: give the mount point, or the mount's source", point)
+	}
 	return m.checkVersion()
 }
 

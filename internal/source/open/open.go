@@ -94,7 +94,7 @@ func openCluster(ctx context.Context, address string, opts source.Options) (*rem
 	}
 	dialing, cancel := timelimit.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
-	client, err := cluster.DialAndList(dialing, brokers, opts.Login)
+	client, err := cluster.DialAndList(dialing, brokers, opts.Login, opts.OnlyTopics...)
 	if err != nil {
 		return nil, err
 	}

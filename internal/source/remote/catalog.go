@@ -20,6 +20,7 @@ import (
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
@@ -73,6 +74,8 @@ type Topic struct {
 	firstProducer firstProducer
 	// fetchedBatchBytes is the average size of the batches in the last fetch of any partition.
 	fetchedBatchBytes atomic.Int64
+	// seen has the batches of any partition that were sampled or read, in each format.
+	seen [format.Count]struct{ bytes, text atomic.Int64 }
 	// These are the partitions of the last fetch and of the last survey.
 	fetchedLast, surveyed atomic.Pointer[Partition]
 	readThrough           atomic.Pointer[readThrough]
@@ -84,9 +87,13 @@ type Topic struct {
 	keyless  produce.Sticky
 }
 
-// refresh asks for the metadata of some topics, or of all if names is nil. For a single topic that it doesn't find, it
-// returns the reason.
+// refresh asks for the metadata of some topics, or of all that a listing has if names is nil. If it is given a single topic, and
+// doesn't find it, it returns the reason.
 func (s *Store) refresh(ctx context.Context, names []string) error {
+	isSingle := len(names) == 1
+	if names == nil {
+		names = s.opts.OnlyTopics
+	}
 	var m cluster.Metadata
 	asked := time.Now()
 	err := s.askAny(ctx, func(ctx context.Context, b cluster.Broker) (err error) {
@@ -103,7 +110,7 @@ func (s *Store) refresh(ctx context.Context, names []string) error {
 	}
 	s.confirmDeleted(ctx, s.catalog.missing(names, m))
 	s.updateAll(m, asked)
-	if len(names) != 1 {
+	if !isSingle {
 		return nil
 	}
 	if err = m.Topics[names[0]].Err; errors.Is(err, cluster.ErrUnknownTopic) {

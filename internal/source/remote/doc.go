@@ -3,7 +3,8 @@
 //	store.go      opening a store; retry.go: waiting for the cluster; client.go: the requests that it needs;
 //	              denials.go: pausing those that were denied; pending.go: the waits that only a disk needs
 //	catalog.go    the known topics; topics.go and config.go change them; brokers.go: the known brokers
-//	partition.go  requests to a leader, the ends of its log, and truncations; status.go: its status
+//	partition.go  requests to a leader, the ends of its log, and truncations; status.go: its status;
+//	              mod_time.go: when it has changed
 //	by_name.go    what replaces topic IDs and leader epochs in a cluster without them
 //	fetch.go      parts of a log (extent.go), which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records by offset; time.go: by time; offsets.go: the offsets that have one

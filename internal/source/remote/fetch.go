@@ -147,6 +147,9 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 			return
 		}
 		l.raiseEnd(c.next)
+		if c.next == l.end && l.isUndated {
+			l.noteNewest(last.MaxTimestamp)
+		}
 		l.abortedEnd = max(l.abortedEnd, c.abortedEnd)
 		offsets := float64(max(c.next-c.from, 1))
 		l.perOffset, l.perBatch = float64(c.size)/offsets, offsets/float64(c.count)

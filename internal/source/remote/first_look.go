@@ -26,7 +26,7 @@ const (
 func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 	p := t.p
 	if t.key.only != view.Everything() {
-		return false, p.boundsBeside(ctx)
+		return false, p.boundsBeside(ctx, func() { p.askModTime(ctx) })
 	}
 	wasKnown := p.state().roundTrip > 0
 	if !wasKnown {
@@ -38,6 +38,7 @@ func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 	var first extent
 	var fetchErr, sampleErr error
 	var wg sync.WaitGroup
+	wg.Go(func() { p.askModTime(ctx) })
 	if plan.needsSamples {
 		wg.Go(func() { sampleErr = t.sampleEarly(ctx) })
 	}

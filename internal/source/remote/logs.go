@@ -26,7 +26,11 @@ func (s *Store) describeLogs(ctx context.Context, parts []*Partition) []Log {
 		if s.askLogEnds(ctx, l) != nil {
 			return
 		}
-		sizes := s.logSizes(ctx, l.broker)
+		var only []cluster.Replica
+		if s.opts.OnlyTopics != nil { // else naming each partition would only make the request long
+			only = l.replicas
+		}
+		sizes := s.logSizes(ctx, l.broker, only...)
 		for i, p := range l.parts {
 			if size, ok := sizes[p.tp]; ok {
 				l.logs[i].Bytes = size

@@ -58,9 +58,13 @@ type Partition struct {
 type logState struct {
 	// epoch is the leader epoch for which the rest holds, −1 at first.
 	epoch int32
-	// Records can be read from start up to end. asked is when end was last confirmed, and grown when it last rose.
-	start, end   int64
-	asked, grown time.Time
+	// Records can be read from start up to end. asked is when end was last confirmed, and hasEnd is set once it is known.
+	start, end int64
+	asked      time.Time
+	hasEnd     bool
+	// modified is for ModTime. isUndated is set if asking the leader again wouldn't tell it.
+	modified  time.Time
+	isUndated bool
 	// hasListedEnd is set once the leader of this epoch has answered ListOffsets for the end. It refuses that while its high
 	// watermark may be behind that of the last leader (KIP-207), but it answers fetches.
 	hasListedEnd bool
@@ -87,7 +91,7 @@ type logState struct {
 
 func newPartition(t *Topic, number int32, id uint32) *Partition {
 	p := &Partition{s: t.s, topic: t, tp: naming.TopicPartition{Topic: t.name, Partition: number}, id: id, leader: cluster.Leader{ID: -1, Epoch: -1}}
-	p.log = logState{epoch: -1, grown: t.s.started, truncation: &partition.Truncation{}}
+	p.log = logState{epoch: -1, truncation: &partition.Truncation{}}
 	p.savedHistory = sync.OnceValue(p.readHistory)
 	p.Formatters = format.NewFormatters(p.tp, t.s.opts.Schemas)
 	p.producer.p = p
@@ -106,9 +110,6 @@ func (p *Partition) ID() uint32 { return p.id }
 
 // Deleted reports whether the partition is known to be deleted.
 func (p *Partition) Deleted() bool { return p.topic.Deleted() }
-
-// ModTime returns when the store last saw the log grow.
-func (p *Partition) ModTime() time.Time { return p.state().grown }
 
 // Offline returns the reason if the partition had no leader when the cluster was last asked.
 func (p *Partition) Offline() error {
@@ -138,9 +139,11 @@ func (p *Partition) update(from cluster.Replica, change func(*logState)) bool {
 
 // raiseEnd notes an end of the log. An answer that was delayed may have a lower one than is known.
 func (l *logState) raiseEnd(end int64) {
-	if end > l.end {
-		l.end, l.grown = end, time.Now()
+	if end > l.end && l.hasEnd {
+		l.modified = time.Now()
 	}
+	l.end = max(l.end, end)
+	l.hasEnd = true
 }
 
 func (l *logState) noteRoundTrip(took time.Duration) {
@@ -256,7 +259,7 @@ func (p *Partition) truncate(end int64) {
 	cut := &partition.Truncation{End: end}
 	p.log.truncation.Next.Store(cut)
 	// The log start may have moved back, too.
-	p.log = logState{epoch: p.log.epoch, end: end, grown: time.Now(), truncation: cut, truncations: append(p.log.truncations, end)}
+	p.log = logState{epoch: p.log.epoch, end: end, hasEnd: true, modified: time.Now(), truncation: cut, truncations: append(p.log.truncations, end)}
 }
 
 // listOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.

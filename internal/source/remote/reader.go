@@ -23,6 +23,8 @@ type reader struct {
 	text *Text
 	// begun is set by the first read.
 	begun bool
+	// end is that of the stream.
+	end int64
 
 	// mu keeps idle from freeing the stream while it is used.
 	mu     sync.Mutex
@@ -76,6 +78,9 @@ func (r *reader) ReadContext(ctx context.Context, pos int64, size int) (*view.By
 	return b, nil
 }
 
+// SetEnd implements textfile.Stream.
+func (r *reader) SetEnd(offset int64) { r.end = offset }
+
 // putBack keeps the text of a failed read for the next attempt.
 func (r *reader) putBack(b *view.Bytes) {
 	r.mu.Lock()
@@ -90,6 +95,7 @@ func (r *reader) read(ctx context.Context, pos int64, size int) (b *view.Bytes, 
 	defer r.mu.Unlock()
 	s, n := r.seek(pos), 0
 	b, s.skipBelow = view.NewBytes(size), pos
+	s.end = r.end
 	for more := true; more && n < size; {
 		if unread := s.at.pos - pos - int64(n); unread > 0 {
 			n += copy(b.B[n:], s.text[int64(len(s.text))-unread:])
@@ -154,7 +160,7 @@ func (p *Partition) Follow(ctx context.Context, f format.Format) (source.Followe
 	}
 	text := &Text{p: p}
 	text.index.Store(p.newIndex(p.Formatter(f), view.Everything(), end))
-	return &Follower{turn: make(chan struct{}, 1), r: reader{text: text}}, nil
+	return &Follower{turn: make(chan struct{}, 1), r: reader{text: text, end: math.MaxInt64}}, nil
 }
 
 // Close closes the follower. No read may be in progress.

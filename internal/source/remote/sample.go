@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 	"klogfs/logstore/format"
 )
 
@@ -58,6 +59,7 @@ func (x *index) sample(ctx context.Context, end int64, count int) (samples, erro
 			return s, err
 		}
 		s.offsets, s.bytes, s.text = s.offsets+float64(c.next-c.from), s.bytes+float64(c.size), s.text+text
+		x.noteSeen(c.size, int64(text))
 		s.perByte = max(s.perByte, text/float64(max(len(c.batches), 1)))
 	}
 	x.mu.Lock()
@@ -131,4 +133,38 @@ func (x *index) estimate(ctx context.Context, s samples, offsets int64) int64 {
 		most = margin * max(perByte*min(disk, wideMargin*(share*disk+spareBytes)), min(text, mostCompression*perByte*disk))
 	}
 	return int64(min(most+spareBytes, math.MaxInt64/8))
+}
+
+// noteSeen notes the length of the text of some bytes of the log.
+func (x *index) noteSeen(bytes, text int64) {
+	seen := &x.p.topic.seen[x.format.Format]
+	seen.bytes.Add(bytes)
+	seen.text.Add(text)
+}
+
+// textPerByte implements source.WholeTopics.TextPerByte.
+func textPerByte(p source.Partition, f format.Format) float64 {
+	seen := &p.(*Partition).topic.seen[f]
+	return float64(seen.text.Load()) / float64(max(seen.bytes.Load(), 1))
+}
+
+// Estimate implements source.Text. After listedSize, the samples of another partition save the round trips for its own.
+func (t *Text) Estimate(ctx context.Context) (int64, error) {
+	x, log := t.index.Load(), t.p.state()
+	known, _ := x.measured()
+	end := min(log.end, x.only.To)
+	offsets := float64(max(end-known.offset, 0))
+	x.mu.Lock()
+	isSampled := x.samples.count > 0
+	x.mu.Unlock()
+	perOffset := textPerByte(t.p, x.format.Format) * log.disk.perOffset()
+	if !isSampled && perOffset > 0 && log.start == 0 { // else the disk may still have deleted records
+		return known.pos + int64(perOffset*offsets), nil
+	}
+	s, err := x.sample(ctx, end, len(samplePlaces))
+	text := s.text / max(s.offsets, 1) * offsets
+	if log.disk.perOffset() > 0 { // samples overrate a compacted log
+		text = min(text, s.text/max(s.bytes, 1)*float64(log.disk.bytes))
+	}
+	return known.pos + int64(text), err
 }

@@ -118,7 +118,7 @@ func (t *Text) IsExact(ctx context.Context) (bool, error) {
 // text. Damaged batches take no room.
 func (x *index) measure(ctx context.Context, end, budget int64) error {
 	const overhead, mostText = 4, 64 // in budgets; a short line has more bytes in the log, and a compressed one fewer
-	s := stream{x: x, skipBelow: math.MaxInt64, lazy: budget < math.MaxInt64}
+	s := stream{x: x, skipBelow: math.MaxInt64, end: math.MaxInt64, lazy: budget < math.MaxInt64}
 	defer s.free()
 	defer func() { recycle.Put(s.text) }()
 	s.at, s.truncation = x.measured()

@@ -108,8 +108,10 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	s.can = source.Abilities{
 		Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
 		TopicEnds: s.topicEnds, GroupState: s.groupState, GroupExpires: s.GroupExpires, AfterTopicChange: s.catalog.afterDeletion.Add,
-		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced, KnownEnd: knownEnd, PollEnds: s.pollEnds,
-		WholeTopics: &source.WholeTopics{Bounds: s.topicBounds, NewReader: s.newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize},
+		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced, KnownEnd: knownEnd, PollEnds: s.pollEnds, Monitor: s.Monitor,
+		WholeTopics: &source.WholeTopics{
+			Bounds: s.topicBounds, NewReader: s.newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize, TextPerByte: textPerByte,
+		},
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
 	if err = s.readFirstTopics(ctx); err == nil {

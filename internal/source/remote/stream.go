@@ -21,6 +21,8 @@ type stream struct {
 	x *index
 	// skipBelow is the position below which damaged batches are skipped.
 	skipBelow int64
+	// end is the offset at which the stream stops, once it is past skipBelow.
+	end int64
 	// text is the result of the last step, and at the place after it.
 	text []byte
 	at   cursor
@@ -48,6 +50,10 @@ func (s *stream) step(ctx context.Context, want int) (bool, error) {
 		return false, err
 	}
 	if s.at.offset >= s.x.only.To {
+		return false, nil
+	}
+	if s.at.offset >= s.end && s.at.partial == 0 && s.at.pos >= s.skipBelow {
+		s.noteEnd()
 		return false, nil
 	}
 	if !s.extent.has(s.at.offset) {
@@ -87,6 +93,9 @@ func (s *stream) recordGone() error {
 func (s *stream) noteText(bytes int) {
 	s.at.pos += int64(len(s.text))
 	s.x.extend(s.at, s.truncation)
+	if bytes > 0 && s.x.isWhole() {
+		s.x.noteSeen(int64(bytes), int64(len(s.text)))
+	}
 	if bytes > 0 {
 		s.decoded.textPerByte = float64(len(s.text)) / float64(bytes)
 	}
@@ -109,7 +118,7 @@ func (s *stream) advance(ctx context.Context, want int) (bool, error) {
 		s.extent.lease.release()
 	}
 	s.extent = r.extent
-	if r.decoded > 0 && r.from == s.at.offset && s.at.partial == 0 {
+	if r.decoded > 0 && r.from == s.at.offset && s.at.partial == 0 && r.next <= s.end {
 		for h := range batch.All(r.batches[:r.decoded]) {
 			s.at.offset = h.NextOffset()
 			s.x.countRecords(h)
@@ -175,7 +184,7 @@ func (s *stream) format(ctx context.Context) error {
 			s.at.offset = h.NextOffset()
 			s.x.countRecords(h)
 		}
-		if s.extent.batches = s.extent.batches[len(b):]; len(s.text) >= stepText || s.at.offset >= s.x.only.To {
+		if s.extent.batches = s.extent.batches[len(b):]; len(s.text) >= stepText || s.at.offset >= min(s.x.only.To, s.end) {
 			return nil
 		}
 	}

@@ -46,6 +46,7 @@ func (s *Store) surveyLeader(ctx context.Context, l *leaderLogs) {
 	var wg sync.WaitGroup
 	wg.Go(func() { sizes = s.logSizes(ctx, l.broker, l.replicas...) })
 	wg.Go(func() { localStarts, _ = s.askEnds(ctx, l, cluster.EarliestLocal) }) // each has the error
+	wg.Go(func() { s.askModTimes(ctx, l) })
 	s.updateEnds(ctx, l)
 	wg.Wait()
 	for i, p := range l.parts {

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -118,7 +119,7 @@ func (t *Text) resolve(ctx context.Context, start, end int64) (*index, error) {
 }
 
 // Open implements textfile.Text.
-func (t *Text) Open() textfile.Stream { return &reader{text: t} }
+func (t *Text) Open() textfile.Stream { return &reader{text: t, end: math.MaxInt64} }
 
 // Part implements textfile.Text.
 func (t *Text) Part(from, to int64) textfile.Text {

@@ -78,6 +78,9 @@ const ExpiresFile = ".expires"
 // MostCommitBytes is the length of the longest line of CommitFile.
 const MostCommitBytes = 1 << 20
 
-// SetAsideFile is a hidden file at the root of a bucket's mount. It tells klogfs cat what the mirror has set aside, because the
-// user of a mount may have no access to the bucket.
+// SetAsideFile is a hidden file at the root, if a mount shows a bucket or only some topics of a mirror. It tells klogfs cat what
+// the mirror has set aside, because the user of such a mount may have no access to the mirror.
 const SetAsideFile = ".set-aside"
+
+// GapsFile is a hidden file at the root, if a mount shows only some topics of log directories. It has their Gaps.
+const GapsFile = ".gaps"

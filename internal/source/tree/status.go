@@ -22,6 +22,8 @@ type Status struct {
 	Started  time.Time `json:"started"`
 	// AllowDelete is set if the mount has --allow-delete.
 	AllowDelete bool `json:"allowDelete,omitzero"`
+	// Selection is set if the mount has --topic or --exclude. It doesn't have the patterns, which may name hidden topics.
+	Selection bool `json:"selection,omitzero"`
 	// Stopped is set if no process writes to the log directories, so that their open transactions count as aborted.
 	Stopped bool `json:"stopped,omitzero"`
 	// Isolation and OnCorrupt are the mount's flags with these names.
@@ -81,12 +83,11 @@ type CleanupWaits struct {
 	Reason string   `json:"reason"`
 }
 
-// CleanupWaitsOf returns the waits of a store, or nil if it has none.
-func CleanupWaitsOf(store *logstore.Store) *CleanupWaits {
+// CleanupWaitsOf describes the topics that wait, or returns nil if there are none.
+func CleanupWaitsOf(topics []string) *CleanupWaits {
 	const most = 10
 	const reason = "this store is a copy: retention and compaction wait until a topic gets a record, " +
 		"a shorter retention or a policy that deletes more, or until klogfs clean or compact"
-	topics := store.WaitingTopics()
 	if len(topics) == 0 {
 		return nil
 	}
@@ -200,4 +201,19 @@ type FetchHeader struct {
 	// Next is the offset after the batches, and Size their size in bytes.
 	Next, Size int64
 	LogStart   int64
+}
+
+// Gaps is what log directories lack of their topics.
+type Gaps struct {
+	Partial []PartialTopic `json:"partial"`
+	// Incomplete has the sorted topics that a mirror has never had all of.
+	Incomplete []string `json:"incomplete"`
+}
+
+// A PartialTopic has partitions that are on other disks, or are being moved to this one.
+type PartialTopic struct {
+	Topic   string  `json:"topic"`
+	ID      string  `json:"id"`
+	Missing []int32 `json:"missing"`
+	Copying []int32 `json:"copying"`
 }

@@ -1,0 +1,123 @@
+package fs
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"klogfs/fs/internal/caller"
+	"klogfs/fs/internal/kernel"
+	"klogfs/internal/base/timelimit"
+)
+
+// A busy log has new records at each read, so a slow program would never find its end. Therefore an open view stops at the records
+// that the log had at the open, or when the program last got the size. If the program reads there again after that end of file, it
+// follows the view, and gets whatever comes.
+
+// viewEnd is what an open view knows about the end of its text.
+type viewEnd struct {
+	mu sync.Mutex
+	// isPassed is set once the reader no longer stops.
+	isPassed bool
+	// givenAt is the position of the last read if that was an end of file, or else −1.
+	givenAt int64
+	// told is the last exact size that the program has got.
+	told int64
+	// newFrom is where the records after the open begin at the latest: the first size, or the first end of file.
+	newFrom int64
+}
+
+func newViewEnd() viewEnd { return viewEnd{givenAt: -1, newFrom: math.MaxInt64} }
+
+// tellReaders notes a size in the open files of the process that gets it. It may have asked by name, and so on another node.
+func (n *viewNode) tellReaders(thread caller.ID, size announced) {
+	open := n.m.openViews.like(n)
+	if len(open) == 0 {
+		return
+	}
+	process := thread.Process()
+	isOwn := func(h *viewHandle) bool { return h.process == process }
+	isOpener := slices.ContainsFunc(open, func(h *viewHandle) bool { return h.n == n && isOwn(h) })
+	mayHaveInherited := !isOpener && n.reader() != nil && n.isOpenIn(thread)
+	for _, h := range open {
+		if isOwn(h) || mayHaveInherited && h.n == n {
+			h.tell(size)
+		}
+	}
+}
+
+func (h *viewHandle) tell(size announced) {
+	e := &h.end
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.newFrom = min(e.newFrom, size.bytes)
+	if size.exact {
+		e.told = size.bytes
+	}
+	if !e.isPassed {
+		h.r.StopAtKnownEnd(true)
+	}
+}
+
+// beginRead lets a read go on if it comes right after the end of file. The kernel's pages must have all text up to its size.
+func (h *viewHandle) beginRead(r *kernel.Request, off int64) {
+	e := &h.end
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.isPassed && (off == e.givenAt || r.FillsPages) {
+		e.isPassed = true
+		h.r.StopAtKnownEnd(false)
+	}
+}
+
+// endRead notes the result of a read.
+func (h *viewHandle) endRead(off int64, size int) {
+	h.n.tell(func(t *told) { t.noteRead(off, size) })
+	e := &h.end
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.givenAt = -1
+	if size > 0 {
+		return
+	}
+	e.givenAt = off
+	e.newFrom = min(e.newFrom, off)
+}
+
+// endsEarly reports whether a text has ended before the size that the program was told, and then lets the reader go on. During an
+// append, a size can have records that the log doesn't count yet.
+func (h *viewHandle) endsEarly(at int64) bool {
+	e := &h.end
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.isPassed || at >= e.told {
+		return false
+	}
+	h.r.StopAtKnownEnd(true)
+	return true
+}
+
+// outlast is called when a read has failed. During an outage, a follower gets an end of file, or waits for the text that it was
+// told of. Then outlast reports that the read must be repeated.
+func (h *viewHandle) outlast(request context.Context, off int64, cause error) (repeats bool, _ error) {
+	const pause = 100 * time.Millisecond
+	h.end.mu.Lock()
+	isFollower, isDue := off >= h.end.newFrom, off < h.end.told
+	h.end.mu.Unlock()
+	switch {
+	case !isOutage(cause) || !isFollower || kernel.Of(request).FillsPages:
+		return false, cause
+	case !isDue && h.isPassed():
+		return false, nil
+	}
+	err := kernel.UntilTerminated(request, func(ctx context.Context) error { return timelimit.Sleep(ctx, pause) })
+	return err == nil, err
+}
+
+func (h *viewHandle) isPassed() bool {
+	h.end.mu.Lock()
+	defer h.end.mu.Unlock()
+	return h.end.isPassed
+}
