@@ -30,9 +30,10 @@ func TestSizesOfTopics(t *testing.T) {
 			want: "10000 60000 6 60000",
 		},
 		"beyond": {
-			limits: limits{one, one}, want: strings.Repeat("File too large ", 4) + "time/ follow",
-			script: `try stat $V; try wc -c $V; try tail -n 1 $V; try tac $V; tail -n 1 errors | grep -o -e time/ -e follow`,
+			limits: limits{one, one}, want: "1 " + strings.Repeat("File too large ", 3) + "time/ follow",
+			script: `echo $(($(stat -c %s $V) > 360000)); try wc -c $V; try tail -n 1 $V; try tac $V; tail -n 1 errors | grep -o -e time/ -e follow`,
 		},
+		"listed":      {limits: limits{0, 0}, script: `ls topics/t | grep -c -e values -e records -e ^decoded -e time`, want: "5"},
 		"grep":        {script: `grep x topics/small/values`, want: "x"}, // if the size fell, grep would see a hole
 		"exact sizes": {opts: Options{ExactSizes: true}, script: `du -b $V | cut -f 1; tail -n 1 $V`, want: "360000 29999"},
 		"estimates":   {opts: Options{EstimateFor: []string{"all"}}, limits: limits{plenty, plenty}, script: `try tail -n 1 $V`, want: "File too large"},

@@ -100,6 +100,7 @@ type exactReader struct{ source.TextReader }
 
 func (exactReader) IsEstimate() bool                { return false }
 func (exactReader) SetUpperHalf(textfile.UpperHalf) {}
+func (exactReader) StopAtKnownEnd(bool)             {}
 func (exactReader) Text() textfile.Text             { return unshiftedText{} }
 
 type unshiftedText struct{ textfile.Text }
@@ -127,6 +128,7 @@ func (t fakeText) Announce(context.Context) (int64, bool, error) {
 	return int64(len(t.text())), true, nil
 }
 
+func (t fakeText) Estimate(ctx context.Context) (int64, error)      { return t.SizeContext(ctx) }
 func (t fakeText) IsExact(context.Context) (bool, error)            { return true, nil }
 func (t fakeText) Unmeasured(context.Context, int64) (int64, error) { return 0, nil }
 func (t fakeText) Numbering(context.Context) (uint64, error)        { return 0, nil }

@@ -39,6 +39,7 @@ func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, 
 	s := newSearch(m.Info, opts, m.Budget)
 	s.out = newOutput(io.Discard)
 	s.isStrict = true
+	s.beginsSmall = true
 	s.wanted.Store(m.Wanted)
 	s.longestRun = cmp.Or(m.LongestRun, s.longestRun)
 	s.times.IsStable = m.Times.IsStable

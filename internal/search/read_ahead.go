@@ -46,5 +46,8 @@ func (s *stream) fetchSize() int64 {
 // deserved returns how much one fetch may have by what was printed so far, because head wants only the first lines.
 func (s *stream) deserved() int64 {
 	const atFirst, growth = 4 << 20, 16
+	if !s.beginsSmall {
+		return math.MaxInt64
+	}
 	return max((atFirst+growth*s.wanted.Load())/s.memory.streams, leastPart)
 }

@@ -83,8 +83,9 @@ type Search struct {
 	// cutsFetches is the result of gainsFromCutting.
 	cutsFetches bool
 	progress    progress
-	// wanted is how many bytes of lines were printed, or are known to be wanted.
-	wanted atomic.Int64
+	// wanted is how many bytes of lines were printed, or are known to be wanted. It counts only if beginsSmall is set.
+	wanted      atomic.Int64
+	beginsSmall bool
 	// longestRun is the length in bytes at which a run takes no more lines.
 	longestRun int
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.

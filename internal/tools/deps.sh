@@ -5,7 +5,7 @@ set -euo pipefail
 
 packages=(
 	# Programs that use a mount.
-	age attr bash-completion busybox curl fish fuse3 jq kcat less logtail nano nodejs openssl
+	age attr bash-completion bubblewrap busybox curl fish fuse3 jq kcat less logtail nano nodejs openssl
 	rclone restic ripgrep rsync rsyslog rust-coreutils tmux vim zsh zstd
 	# Kafka, other referees, and file systems.
 	default-jdk-headless e2fsprogs gcc git libc6-dev man-db mandoc maven procps prometheus python3 python3-pip xfsprogs

@@ -10,7 +10,7 @@ type packed struct {
 	// changes has two varints for each offset that differs: how many offsets come before it unchanged, and the difference.
 	changes []byte
 	count   int32
-	// chain is the memory of this one and of all its bases.
+	// chain is the memory of this one and of its bases, except the last.
 	chain int32
 }
 
@@ -33,9 +33,8 @@ func pack(o offsets, base *packed) *packed {
 			next = i + 1
 		}
 	}
-	p.chain = int32(p.memory())
 	if base != nil {
-		p.chain += base.chain
+		p.chain = base.chain + int32(p.memory())
 	}
 	return p
 }

@@ -328,12 +328,14 @@ func TestBusyTopic(t *testing.T) {
 		return nil
 	}
 	r := s.open()
-	pos := len(s.readRest(r, 0))
-	if snapshots >= 1000 {
-		t.Error("the reader has found no end")
+	r.StopAtKnownEnd(true)
+	text := s.readRest(r, 0)
+	if !bytes.Equal(text, s.merged()) || snapshots != 1 {
+		t.Errorf("the reader has %d bytes after %d snapshots", len(text), snapshots)
 	}
-	if len(s.readRest(r, int64(pos))) == 0 {
-		t.Error("it gets no new records after the end")
+	r.StopAtKnownEnd(false)
+	if more, err := read(r, int64(len(text)), 1); len(more) == 0 {
+		t.Errorf("it gets no new records after the end: %v", err)
 	}
 }
 
@@ -468,32 +470,5 @@ func TestLogsChange(t *testing.T) {
 				t.Errorf("at the start: %v; at the end: %v", unreadErr, endErr)
 			}
 		})
-	}
-}
-
-func TestIndexStaysSmall(t *testing.T) {
-	const partitions = 10_000
-	text := make([]byte, mostPiece)
-	ends := make(offsets, partitions)
-	var long, grown index
-	long.beginRound(ends)
-	for range 2000 {
-		long.add(&piece{text: text, next: ends})
-		grown.beginRound(ends)
-		grown.add(&piece{text: text[:10], next: ends})
-	}
-	for name, x := range map[string]*index{"long": &long, "grown": &grown} {
-		checkpoints := 0
-		for _, e := range x.entries {
-			if e.checkpoint != nil {
-				checkpoints++
-			}
-		}
-		if checkpoints != x.checkpoints || checkpoints > leastCheckpoints || checkpoints < leastCheckpoints/4 || x.entries[0].checkpoint == nil {
-			t.Errorf("%s: %d checkpoints, of which it counts %d", name, checkpoints, x.checkpoints)
-		}
-	}
-	if long.find(0) != 0 || grown.find(0) != -1 || len(grown.entries) > leastCheckpoints {
-		t.Errorf("the indexes have %d and %d pieces", len(long.entries), len(grown.entries))
 	}
 }

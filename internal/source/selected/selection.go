@@ -20,13 +20,13 @@ type Selection struct {
 	SchemasTopic string
 }
 
-// Has reports whether a topic is shown. An internal topic needs a pattern that begins as its name does.
+// Has reports whether a topic is shown. An internal topic needs its name, or a pattern that begins with an underscore.
 func (s Selection) Has(topic string) bool {
 	if topic != s.SchemasTopic && !strings.HasPrefix(topic, "__") {
 		return s.Patterns.Has(topic)
 	}
 	isNamed := slices.ContainsFunc(s.Patterns.Include, func(pattern string) bool {
-		return pattern[0] == topic[0] && source.Topics{pattern}.Has(topic)
+		return pattern == topic || pattern[0] == '_' && source.Topics{pattern}.Has(topic)
 	})
 	return isNamed && s.Patterns.Has(topic)
 }

@@ -28,7 +28,7 @@ func TestVersionFollowsShape(t *testing.T) {
 	facts := append(constants(t), schema.Dir, schema.LatestSuffix)
 	for name, v := range map[string]any{
 		"status": tree.Status{}, "topic": tree.TopicStatus{}, "partition": tree.PartitionStatus{}, "request": tree.TopicRequest{},
-		"end": tree.End{}, "failure": tree.WriteFailure{}, "sample": activity.Sample{}, "newest": activity.Record{},
+		"end": tree.End{}, "gaps": tree.Gaps{}, "failure": tree.WriteFailure{}, "sample": activity.Sample{}, "newest": activity.Record{},
 		"schema": schema.File{}, "subject": schema.Lookup{}, "set aside": aside.Entry{},
 	} {
 		facts = append(facts, jsonShape(name, reflect.TypeOf(v), nil)...)

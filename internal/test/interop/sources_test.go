@@ -57,7 +57,7 @@ func TestFourSources(t *testing.T) {
 	}
 	for name, test := range map[string]func(*testing.T, *sourceSet){
 		"transactions": testSourceTransactions, "cat_orders": testCatOfOrders, "cat_times": testCatOfTimes,
-		"cat_table": testCatOfTable,
+		"cat_table": testCatOfTable, "selection": testSelection,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

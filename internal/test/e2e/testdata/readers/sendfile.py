@@ -83,12 +83,10 @@ def check_cached_pages() -> None:
         stop(child)
         write("cached", b"b\n")
         try:
-            raise AssertionError(os.fstat(file.fileno()))
-        except OSError as error:
-            assert error.errno == errno.EIO
+            assert os.fstat(file.fileno()).st_size == 2
         finally:
             os.kill(int(child), signal.SIGKILL)
-        assert "can't drop the cached pages" in Path("log").read_text()
+        assert "can't drop its cached pages" in Path("log").read_text()
         assert os.fstat(file.fileno()).st_size == 4  # with a new child
 
 

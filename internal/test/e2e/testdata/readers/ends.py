@@ -1,0 +1,71 @@
+"""A reader of a view gets one end of file where the view ended when it was opened, and never before a size that it was told."""
+import os
+import subprocess
+
+from common import IN, KIND, create, create_large, start, until, write
+
+
+def read_all(fd: int, size: int = 1 << 20) -> bytes:
+    return b"".join(iter(lambda: os.read(fd, size), b""))
+
+
+def append(topic: str, line: bytes) -> None:
+    """Returns when the mount knows the line, as it would if somebody else were reading."""
+    write(topic, line)
+    until(lambda: subprocess.check_output(["tail", "-n", "1", f"mnt/{topic}-0/offset/latest"]) == line.rstrip())
+    subprocess.check_output(["stat", f"mnt/{topic}-0/values"])
+
+
+def check_one_end(topic: str, view: str) -> None:
+    with open(view, "rb") as file:
+        text = file.read()
+    fd = os.open(view, os.O_RDONLY)
+    append(topic, b"after the open\n")
+    assert read_all(fd) == text, view
+    os.lseek(fd, 0, os.SEEK_SET)
+    assert read_all(fd, 100_000) == text, f"{view}: a second pass has the same end"
+    assert b"after the open" in read_all(fd), view
+    append(topic, b"later\n")
+    until(lambda: b"later" in os.read(fd, 1000))
+    os.close(fd)
+
+
+def check_told(view: str) -> None:
+    for by_name in False, True:
+        fd = os.open(view, os.O_RDONLY)
+        append("small", b"before the size\n")
+        size = os.stat(view if by_name else fd).st_size
+        append("small", b"after the size\n")
+        assert len(read_all(fd)) == size, (view, by_name)
+        os.close(fd)
+
+
+def check_busy() -> None:
+    """Each read of these programs finds new records."""
+    create("busy")
+    start("bash", "-c", f"""while :; do echo '{{"n":1}}'; sleep 0.0002; done >> {IN}/busy-0/write""")
+    until(lambda: os.path.getsize("mnt/busy-0/values") > 1000)
+    start("tail", "-s", "0.01", "-f", "mnt/busy-0/values", stdout=subprocess.DEVNULL)  # its sizes don't count for the others
+    slow = "import os, time\nwhile os.read(0, 64): time.sleep(0.02)"
+    for view in "mnt/busy-0/values", "mnt/topics/busy/values":
+        subprocess.run(["bash", "-c", f"exec python3 -c '{slow.replace('64', str(os.path.getsize(view) // 20))}' < {view}"], check=True, timeout=60)
+        query = f"select count(*) > 0 from read_json('{view}')"
+        assert subprocess.check_output(["duckdb", "-csv", "-noheader", "-c", query], timeout=60) == b"true\n"
+
+
+create("small")
+write("small", b"first\n")
+create_large("large")
+append("large", b"last\n")
+for name in "small-0/values", "small-0/offset/1..", "topics/small/records.jsonl", "topics/small/time/-1h..":
+    check_one_end("small", f"mnt/{name}")
+check_one_end("large", "mnt/large-0/records.tsv")
+check_told("mnt/small-0/values")
+check_told("mnt/topics/small/values")
+check_busy()
+
+if KIND != "disk":
+    create("doubled")
+    write("doubled", b"x\n" * 300_000)
+    subprocess.run("cat mnt/doubled-0/values >> mnt/doubled-0/write", shell=True, check=True, timeout=60)
+    assert os.path.getsize("mnt/doubled-0/values") == 1_200_000
