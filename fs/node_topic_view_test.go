@@ -33,6 +33,10 @@ func TestSizesOfTopics(t *testing.T) {
 			limits: limits{one, one}, want: "1 " + strings.Repeat("File too large ", 3) + "time/ follow",
 			script: `echo $(($(stat -c %s $V) > 360000)); try wc -c $V; try tail -n 1 $V; try tac $V; tail -n 1 errors | grep -o -e time/ -e follow`,
 		},
+		"by name": { // a glob takes a failed stat for a missing file
+			limits: limits{one, one}, want: "found File too large",
+			script: `perl -e 'print "found " if -f "'$V'"'; try perl -e 'open F, "'$V'"; seek F, -6, 2; read F, $_, 6 or die $!'`,
+		},
 		"listed":      {limits: limits{0, 0}, script: `ls topics/t | grep -c -e values -e records -e ^decoded -e time`, want: "5"},
 		"grep":        {script: `grep x topics/small/values`, want: "x"}, // if the size fell, grep would see a hole
 		"exact sizes": {opts: Options{ExactSizes: true}, script: `du -b $V | cut -f 1; tail -n 1 $V`, want: "360000 29999"},

@@ -81,7 +81,7 @@ func Tree() []Part {
 			file("topic-request", "What `klogfs topic` writes to create many partitions in one step. `ls` hides it."),
 			logDirFile("sizes", "Reading it finds the exact sizes of all views, as `klogfs warm --sizes` does. `ls` hides it."),
 			logDirFile("<p>/segments/", "The partition's files, as they are on disk."),
-			logDirFile("raw/", "All logs as one Kafka log directory, for backups."),
+			logDirFile("raw/", "All logs as one Kafka log directory, for backups. A mount with `--topic` or `--exclude` refuses to list it."),
 		}},
 	}
 }

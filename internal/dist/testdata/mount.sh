@@ -57,3 +57,11 @@ echo '/srv/app /mnt/app fuse.klogfs user,noauto,create,log.cleanup.policy="compa
 su app -c 'set -e; mount /mnt/app; mkdir /mnt/app/topics/t; grep compact,delete /mnt/app/topics/t/status.json; umount /mnt/app'
 gone /mnt/app
 [ -e /srv/app/.kafka_cleanshutdown ]
+
+mkdir /mnt/some
+echo '/srv/app /mnt/some fuse.klogfs noauto,topic=a*,topic="b,c",exclude=*-cards 0 0' >> /etc/fstab
+mount /mnt/some
+mkdir /mnt/some/topics/{a1,c}
+refused 1 'not permitted' mkdir /mnt/some/topics/a-cards
+[ "$(echo /mnt/some/topics/*)" = '/mnt/some/topics/a1 /mnt/some/topics/c' ]
+umount /mnt/some

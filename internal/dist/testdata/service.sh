@@ -39,6 +39,13 @@ systemctl stop klogfs@broker
 gone /mnt/broker
 [ "$(stat -c %X /srv/broker/orders-0/*0.log)" = "$(date -d 2001-01-01 +%s)" ]
 
+# Patterns reach klogfs as they are written.
+echo 'OPTIONS=--read-only --topic * --exclude ord*' >> /etc/klogfs/broker.conf
+systemctl start klogfs@broker
+grep '"selection": true' /mnt/broker/status.json
+[ ! -e /mnt/broker/orders-0 ]
+systemctl stop klogfs@broker
+
 # The unit creates no store in a path that the user has chosen, or in an empty directory that stands for a missing disk.
 mkdir /srv/disk /var/lib/klogfs/disk
 for conf in SOURCE=/srv/disk SOURCE=/srv/disk/store ''; do

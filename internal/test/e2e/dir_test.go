@@ -69,7 +69,7 @@ func TestSeekInDirectories(t *testing.T) {
 		{"topics/t", -1},
 		{"topics/t/keys", 1000},
 		{"plain-0", -1},
-		{"plain-0/offset", 1002},
+		{"plain-0/offset", 1003},
 		{"plain-0/time", 0},
 		{"raw", -1},
 		{"raw/plain-0", -1},

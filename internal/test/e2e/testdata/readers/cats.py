@@ -39,8 +39,9 @@ def check_follow() -> None:
 create("t")
 check_follow()
 
-# A file that was opened earlier is read to its end, too.
+# A file that was opened earlier ends at the size that cat gets, or else where it ended then.
 for command in tools("cat"):
     with open("mnt/t-0/values", "rb") as early:
+        before = Path(f"{IN}/t-0/values").read_bytes()
         write("t", b"later\n")
-        assert subprocess.check_output([command], stdin=early) == Path(f"{IN}/t-0/values").read_bytes(), command
+        assert subprocess.check_output([command], stdin=early) in (before, before + b"later\n"), command

@@ -16,7 +16,7 @@ def follow(views: list[str], want: bytes) -> list[Tail]:
     for tail in tools("tail"):
         for view in views:
             for flag in "-f", "-F":
-                process = start(tail, "-s", "0.1", "-n", "5", flag, view, stdout=subprocess.PIPE)
+                process = start(tail, "-n", "5", flag, view, stdout=subprocess.PIPE)
                 assert process.stdout
                 tails.append((process, Output(process.stdout.fileno())))
     expect(tails, want)

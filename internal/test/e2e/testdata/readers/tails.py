@@ -1,4 +1,5 @@
 """Each tail prints each new record once, also when the size of the view's name falls."""
+import json
 import os
 import subprocess
 from pathlib import Path
@@ -33,8 +34,8 @@ small = {name: output for path in names for name, output in follow("mnt/" + path
 create_large("large")
 write("large", b"a\n")
 large = follow("mnt/large-0/records.tsv", b"\\N\ta\n")
-listed = subprocess.check_output(["ls", "-l", "mnt/large-0/records.tsv"]).split()[4]
-assert KIND == "store" or int(listed) > 140_000_000, "the view has no estimate"  # a store soon measures by itself
+status = json.loads(Path("mnt/large-0/status.json").read_text())
+assert KIND == "store" or not status["exactSizes"]["records.tsv"], "the view has no estimate"  # a store soon measures by itself
 
 write("small", b"b\n")
 write("large", b"b\n")
