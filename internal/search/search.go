@@ -138,9 +138,9 @@ func New(from source.Source, opts Options, out io.Writer) *Search {
 }
 
 func newSearch(info source.Info, opts Options, budget *Budget) *Search {
-	s := &Search{longestRun: math.MaxInt32,
-
-		info: info, opts: opts, budget: budget, times: view.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
+	s := &Search{
+		longestRun: math.MaxInt32,
+		info:       info, opts: opts, budget: budget, times: view.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
 		readers: semaphore.NewWeighted(int64(info.Readers)), fetches: newFetchLimit(info),
 		positions: map[positionKey]*position{}, tracked: map[naming.TopicPartition]*position{}, skipped: map[string]bool{},
 	}

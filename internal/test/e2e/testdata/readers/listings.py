@@ -78,11 +78,10 @@ def check_head() -> None:
     run(f"""seq -f %249g 200000 | kcat -b {os.environ["SOURCE"].removeprefix("kafka://")} -P -t wide -X batch.size=16384 \\
         -X linger.ms=2000 -X sticky.partitioning.linger.ms=0 -X queue.buffering.max.messages=1000000""")
     mount_again()
-    with open("mnt/topics/wide/values", "rb", buffering=0) as file:
-        assert run("head -n 1 mnt/topics/wide/values | wc -l") == "1"
-        time.sleep(0.5)
-        assert fetched() < 20e6, fetched()
-        assert file.read().count(b"\n") == 200_000
+    assert run("head -n 1 mnt/topics/wide/values | wc -l") == "1"
+    time.sleep(0.5)
+    assert fetched() < 20e6, fetched()
+    assert run("cat mnt/topics/wide/values | wc -l") == "200000"
 
 
 check_copies()
