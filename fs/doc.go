@@ -11,6 +11,7 @@
 //	mount.go           mounting, options, unmounting; with mountpoint.go, fusermount.go and descriptor.go
 //	writing.go         what package writing needs from it
 //	errno.go           errors as errnos; errors_file.go and removals.go tell the user more
+//	last_change.go     the times of files whose source has none
 //	late.go            waiting for what was just closed; abandon.go: leaving a wait behind
 //	open_memory.go     the memory of open files
 //	tree.go            all files, for the documentation; readme.go is the README
@@ -33,6 +34,7 @@
 //	  view_size.go       their sizes, with measuring.go and measuring_budget.go; in a cluster, view_round_trips.go and view_pages.go
 //	  view_tail.go       the nodes that tail gets; view_splice.go: making cat use read(2)
 //	  view_end.go        their end of file; view_outage.go: their stat while a source is unavailable
+//	  view_estimates.go  positions that come from an estimate by name
 //	  events.go          inotify events for open views; events_start.go: whether a mount can make them
 //	  node_follow.go     new records
 //	  node_offset.go     records by offset, with xattr.go; node_time.go: by time; node_range.go: ranges of both

@@ -22,6 +22,7 @@ import (
 	"klogfs/fs/internal/kernel"
 	"klogfs/fs/internal/writing"
 	"klogfs/internal/base/location"
+	"klogfs/internal/base/lru"
 	"klogfs/internal/base/system"
 	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
@@ -93,6 +94,9 @@ type Mount struct {
 	measuring  measuring
 	lastOpened lastOpened
 	openViews  openViews
+	// estimates and changes are by the paths of files.
+	estimates lru.Cache[string, int64]
+	changes   lru.Cache[string, lastChange]
 	// topicTexts is nil if the store can't show whole topics.
 	topicTexts *topictext.Texts
 	// justMeasured has a *topictext.Text for a viewBy.
@@ -133,6 +137,8 @@ func New(store source.Store, mountPoint string, opts Options) (*Mount, error) {
 		m.opts.StartsChild = false
 		caller.HideAll()
 	}
+	m.estimates = lru.NewShared[string, int64](mostEstimates)
+	m.changes = lru.NewShared[string, lastChange](mostChanges)
 	m.can = store.Abilities()
 	m.info = m.store.Info()
 	m.isBucket = slices.ContainsFunc(store.LogDirs(), location.IsBucket)

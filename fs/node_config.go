@@ -60,7 +60,7 @@ func (n *topicNode) config(ctx context.Context) (content, error) {
 		lines = append(lines, key+"="+cmp.Or(value, emptyList)+"\n")
 	}
 	sort.Strings(lines)
-	return content{[]byte(strings.Join(lines, "")), n.m.started}, nil
+	return n.m.dated(path.Join(tree.TopicsDir, n.topic, "config"), []byte(strings.Join(lines, ""))), nil
 }
 
 // Getattr returns the attributes. A program that is rewriting the file gets the size of its text.

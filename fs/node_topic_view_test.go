@@ -37,6 +37,10 @@ func TestSizesOfTopics(t *testing.T) {
 			limits: limits{one, one}, want: "found File too large",
 			script: `perl -e 'print "found " if -f "'$V'"'; try perl -e 'open F, "'$V'"; seek F, -6, 2; read F, $_, 6 or die $!'`,
 		},
+		"opened later": { // the limit of all sizes by name is reached, but not that of the open file
+			limits: limits{plenty, plenty}, want: "File too large", opts: Options{EstimateFor: []string{"stat"}},
+			script: `try perl -e 'open F, "'$V'"; sysseek F, $ARGV[0] - 6, 0; sysread F, $_, 6 or die $!' $(stat -c %s $V)`,
+		},
 		"listed":      {limits: limits{0, 0}, script: `ls topics/t | grep -c -e values -e records -e ^decoded -e time`, want: "5"},
 		"grep":        {script: `grep x topics/small/values`, want: "x"}, // if the size fell, grep would see a hole
 		"exact sizes": {opts: Options{ExactSizes: true}, script: `du -b $V | cut -f 1; tail -n 1 $V`, want: "360000 29999"},

@@ -92,7 +92,10 @@ func (n *viewNode) answerStat(request context.Context, program caller.Program, a
 	}
 	if err == nil {
 		n.tell(func(t *told) { t.last = &announced{bytes: size.bytes, exact: size.exact} })
-		n.tellReaders(kernel.Thread(request), size)
+		n.noteEstimate(program, size)
+		for _, h := range n.filesOf(kernel.Thread(request)) {
+			h.tell(size)
+		}
 	}
 	return n.attr(request, a, size, err)
 }
@@ -211,6 +214,10 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 		release(buf)
 		return nil, syscall.EIO
 	}
+	if len(text) == 0 && h.isJump(kernel.Of(ctx), off) && h.n.comesFromEstimate(kernel.Thread(ctx), off) {
+		release(buf)
+		return nil, h.n.m.errno("read view", h.n.name, textfile.ErrEstimated)
+	}
 	h.endRead(off, len(text))
 	h.n.m.traffic.countText(h.n.p, text)
 	return reply{text, buf}, 0
@@ -220,7 +227,7 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 func (h *viewHandle) readOrWait(ctx context.Context, dest []byte, off int64) ([]byte, *view.Bytes, error) {
 	for {
 		text, buf, err := h.read(ctx, off, len(dest))
-		if err == nil && len(text) < len(dest) && (h.endsEarly(off+int64(len(text))) || h.mayLackRecords()) {
+		if err == nil && len(text) < len(dest) && (h.endsEarly(kernel.Of(ctx), off, len(text)) || h.mayLackRecords()) {
 			text, err = h.readNew(ctx, text, dest, off)
 		}
 		if err == nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"path"
 	"time"
 
 	"klogfs/fs/internal/kernel"
@@ -97,7 +98,8 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 	if log, ok := compacted(log); ok {
 		st.Keys = log.KeysStatus()
 	}
-	return m.json(st, m.started)
+	c, err := m.json(st, m.started)
+	return m.dated(path.Join(tree.TopicsDir, name, tree.StatusFile), c.data), err
 }
 
 // partitionStatus returns status.json of a partition.

@@ -23,31 +23,28 @@ type viewEnd struct {
 	isPassed bool
 	// givenAt is the position of the last read if that was an end of file, or else −1.
 	givenAt int64
-	// told is the last exact size that the program has got.
-	told int64
+	// told is the last exact size that the program has got, and readTo is where its furthest read has ended.
+	told, readTo int64
 	// newFrom is where the records after the open begin at the latest: the first size, or the first end of file.
 	newFrom int64
 }
 
 func newViewEnd() viewEnd { return viewEnd{givenAt: -1, newFrom: math.MaxInt64} }
 
-// tellReaders notes a size in the open files of the process that gets it. It may have asked by name, and so on another node.
-func (n *viewNode) tellReaders(thread caller.ID, size announced) {
+// filesOf returns the open files of this view that a thread's process has. It may have asked by name, and so on another node.
+func (n *viewNode) filesOf(thread caller.ID) []*viewHandle {
 	open := n.m.openViews.like(n)
 	if len(open) == 0 {
-		return
+		return nil
 	}
 	process := thread.Process()
-	isOwn := func(h *viewHandle) bool { return h.process == process }
-	isOpener := slices.ContainsFunc(open, func(h *viewHandle) bool { return h.n == n && isOwn(h) })
+	isOpener := slices.ContainsFunc(open, func(h *viewHandle) bool { return h.n == n && h.process == process })
 	mayHaveInherited := !isOpener && n.reader() != nil && n.isOpenIn(thread)
-	for _, h := range open {
-		if isOwn(h) || mayHaveInherited && h.n == n {
-			h.tell(size)
-		}
-	}
+	isOthers := func(h *viewHandle) bool { return h.process != process && (!mayHaveInherited || h.n != n) }
+	return slices.DeleteFunc(slices.Clone(open), isOthers)
 }
 
+// tell notes a size that the program has got.
 func (h *viewHandle) tell(size announced) {
 	e := &h.end
 	e.mu.Lock()
@@ -80,23 +77,40 @@ func (h *viewHandle) endRead(off int64, size int) {
 	defer e.mu.Unlock()
 	e.givenAt = -1
 	if size > 0 {
+		e.readTo = max(e.readTo, off+int64(size))
 		return
 	}
 	e.givenAt = off
 	e.newFrom = min(e.newFrom, off)
 }
 
-// endsEarly reports whether a text has ended before the size that the program was told, and then lets the reader go on. During an
-// append, a size can have records that the log doesn't count yet.
-func (h *viewHandle) endsEarly(at int64) bool {
+// isJump reports whether a read(2) begins beyond all that the program has read from this file, or was told about it.
+func (h *viewHandle) isJump(r *kernel.Request, off int64) bool {
 	e := &h.end
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.isPassed || at >= e.told {
+	return !r.FillsPages && off > max(e.readTo, e.told)
+}
+
+// endsEarly reports whether a short read has ended before text that the program knows of, and then lets the reader go on. During an
+// append, a size can have records that the log doesn't count yet. And a program that jumps has its position from elsewhere.
+func (h *viewHandle) endsEarly(r *kernel.Request, off int64, size int) bool {
+	isMissed := size == 0 && h.isJump(r, off)
+	e := &h.end
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.isPassed || off+int64(size) >= e.told && !isMissed {
 		return false
 	}
 	h.r.StopAtKnownEnd(true)
 	return true
+}
+
+// hasEnd reports whether the program has got a size or an end of file.
+func (h *viewHandle) hasEnd() bool {
+	h.end.mu.Lock()
+	defer h.end.mu.Unlock()
+	return h.end.newFrom < math.MaxInt64
 }
 
 // outlast is called when a read has failed. During an outage, a follower gets an end of file, or waits for the text that it was

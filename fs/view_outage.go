@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
@@ -35,6 +36,9 @@ func (n *viewNode) lastSize(request context.Context, program caller.Program, cau
 	t := n.told
 	n.mu.Unlock()
 	if !isOutage(cause) || t.last == nil {
+		return size, false
+	}
+	if !slices.ContainsFunc(n.filesOf(kernel.Thread(request)), (*viewHandle).hasEnd) { // wc would print another program's old size
 		return size, false
 	}
 	n.m.log.Warn("an open view keeps its size", slog.String("name", n.name), slog.Any("cause", cause))

@@ -269,7 +269,11 @@ func announce(c *cli.Context, m *fs.Mount, store source.Store, log *slog.Logger,
 	}
 	// Log first: a program that reads the line below may unmount at once.
 	log.Info("mounted", append([]any{slog.String("mountPoint", m.Point()), slog.String("version", version())}, about...)...)
-	fmt.Fprintf(c.App.ErrWriter, daemon.MountedPrefix+"%s (%s, %s); try cat %s\n",
-		m.Point(), mode, usertext.Count(countPartitions(c, store), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
+	hint := "; try cat " + usertext.ShellPath(m.Point()+"/README")
+	if fs.IsHandedOver(m.Point()) {
+		hint = ""
+	}
+	fmt.Fprintf(c.App.ErrWriter, daemon.MountedPrefix+"%s (%s, %s)%s\n",
+		m.Point(), mode, usertext.Count(countPartitions(c, store), "partition", "partitions"), hint)
 	daemon.NotifyReady(log)
 }

@@ -32,13 +32,13 @@ func (s *Shown) add(id schema.ID) {
 	}
 }
 
-// hasSubject reports whether a subject is TOPIC-key, TOPIC-value or TOPIC-RECORD for a shown topic.
+// hasSubject reports whether a subject is TOPIC-key or TOPIC-value for a shown topic. Any other name may be a hidden topic's.
 func (s *Shown) hasSubject(subject string) bool {
 	if s == nil {
 		return true
 	}
-	topic, _, ok := strings.CutLast(schema.NewVersion("", subject, 0).Subject, "-")
-	return ok && s.Has(topic)
+	topic, field, _ := strings.CutLast(schema.NewVersion("", subject, 0).Subject, "-")
+	return (field == "key" || field == "value") && s.Has(topic)
 }
 
 // only returns the result of looking up an ID for a partition, or an error that doesn't tell whether the ID exists.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/source"
 	"klogfs/logstore/format"
@@ -88,7 +89,13 @@ func (t *Text) guess(offsets, bytes int64) int64 {
 		// These are bytes for each record: in a log of unknown size, for its framing there, and for the other fields of its JSON.
 		usualRecord, framing, fields = 100, 8, 150
 	)
-	data := max(cmp.Or(bytes, usualRecord*offsets)-framing*offsets, offsets)
+	data := cmp.Or(bytes, usualRecord*offsets) - framing*offsets
+	for _, l := range t.logs {
+		if l.Bytes > 0 {
+			data -= batch.HeaderSize
+		}
+	}
+	data = max(data, offsets)
 	if t.format == format.JSONL {
 		return data + fields*offsets
 	}

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/source/activity"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
 )
 
 // ErrNotSelected is returned for a new topic that wouldn't be shown. It doesn't tell whether the topic exists.
@@ -51,6 +52,14 @@ func (s *Store) checkNew(topic string) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", topic, ErrNotSelected)
+}
+
+// withoutRival replaces the error for a name that is too like another one, which may be hidden.
+func withoutRival(name string, err error) error {
+	if errors.Is(err, layout.ErrInvalidTopic) && layout.ValidateNewTopic(name) == nil {
+		return fmt.Errorf("%s: %w: choose a name that differs from all others in more than '.', '_' and case", name, layout.ErrInvalidTopic)
+	}
+	return err
 }
 
 func (s *Store) shownOf(topics []string) []string {
@@ -146,14 +155,14 @@ func (s *Store) CreateTopic(ctx context.Context, name string, partitions int32, 
 	if err := s.checkNew(name); err != nil {
 		return err
 	}
-	return s.all.CreateTopic(ctx, name, partitions, settings)
+	return withoutRival(name, s.all.CreateTopic(ctx, name, partitions, settings))
 }
 
 func (s *Store) AddPartition(ctx context.Context, tp naming.TopicPartition) error {
 	if err := s.checkNew(tp.Topic); err != nil {
 		return err
 	}
-	return s.all.AddPartition(ctx, tp)
+	return withoutRival(tp.Topic, s.all.AddPartition(ctx, tp))
 }
 
 func (s *Store) GrowTopic(ctx context.Context, name string, partitions int32) error {

@@ -35,7 +35,7 @@ register() {
 	}' >> _sel-0/write.jsonl
 }
 register sel-hush-value 1 hush; register sel-open-value 2 open; register shop.Order 3 shared; register shop.hush 4 hush
-register hush-too-key 5 hush; register sel-avro-hush-key 2 open
+register hush-too-key 5 hush; register sel-open-old 4 hush; register sel-avro-hush-key 2 open
 printf 'gone\ntea\n' >> sel-open-0/write
 printf '\0\0\0\0\3\2' > sel-avro-0/write.blob
 printf 'hush\nhush\n' >> sel-hush-0/write
@@ -108,6 +108,7 @@ func checkShown(t *testing.T, m *mount) {
 // readEverything returns the content of all listed files, and of the hidden ones that the manual or a command knows.
 func readEverything(t *testing.T, m *mount) map[string]string {
 	names := []string{tree.SetAsideFile, tree.GapsFile, "groups/sel/" + tree.OffsetsFile, "groups/sel/" + tree.ExpiresFile}
+	names = append(names, "sel-open-0/schema/sel-open-old.latest") // it must not unlock its ID
 	for _, name := range logstore.RootFileNames {
 		names = append(names, "raw/"+name)
 	}

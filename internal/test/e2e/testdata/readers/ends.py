@@ -40,6 +40,16 @@ def check_told(view: str) -> None:
         os.close(fd)
 
 
+def check_jump(view: str) -> None:
+    """A program has its position from another one."""
+    fd = os.open(view, os.O_RDONLY)
+    append("small", b"skipped\n")
+    at = int(subprocess.check_output(["stat", "-c", "%s", view]))
+    append("small", b"wanted\n")
+    assert os.pread(fd, 100, at) == b"wanted\n", view
+    os.close(fd)
+
+
 def check_busy() -> None:
     """Each read of these programs finds new records."""
     create("busy")
@@ -62,6 +72,8 @@ for name in "small-0/values", "small-0/offset/1..", "topics/small/records.jsonl"
 check_one_end("large", "mnt/large-0/records.tsv")
 check_told("mnt/small-0/values")
 check_told("mnt/topics/small/values")
+check_jump("mnt/small-0/values")
+check_jump("mnt/topics/small/values")
 check_busy()
 
 if KIND != "disk":

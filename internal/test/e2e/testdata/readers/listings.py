@@ -35,6 +35,10 @@ def check_copies() -> None:
         run(f"bash -o pipefail -c '{copy}' mnt/small-0/offset")
         assert run("cat copy/..500 | wc -l; ls copy | grep -c '^[0-9]'; rm -rf copy") == "500\n1000", copy
     assert run("echo mnt/small-0/offset/* | grep -c -F .. || true") == "0"
+    for value in "11111111", "22222222":  # the sizes stay
+        run(f"echo segment.ms={value} >> {IN}/topics/small/config; sleep 1")
+        until(lambda: value in run("rsync -a mnt/topics/small/ copy; cat copy/config"))
+        assert value in Path("copy/status.json").read_text()
     create("short")
     write("short", b"x\n" * 1000)
     assert not [name for name in os.listdir("mnt/short-0/offset") if ".." in name]
@@ -51,6 +55,7 @@ def check_sizes() -> None:
     names = "values", "records.jsonl", "records.tsv", "decoded.jsonl"
     views = [f"mnt/{directory}/{name}" for directory in ("topics/none", "none-0", "none-1", "zstd-0", "zstd-1", "topics/zstd") for name in names]
     if KIND == "cluster":
+        assert 1000 < int(run("ls -l mnt/topics/short/values").split()[4]) < 4000
         run("ls -l mnt/topics/*/; du mnt/topics; find mnt/topics -size +1M")
         assert fetched() == 0
     listed = [int(run(f"ls -l {view}").split()[4]) for view in views]
