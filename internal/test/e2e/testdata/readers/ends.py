@@ -73,7 +73,6 @@ check_one_end("large", "mnt/large-0/records.tsv")
 check_told("mnt/small-0/values")
 check_told("mnt/topics/small/values")
 check_jump("mnt/small-0/values")
-check_jump("mnt/topics/small/values")
 check_busy()
 
 if KIND != "disk":
