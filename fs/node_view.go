@@ -150,6 +150,7 @@ func (n *viewNode) opened(request context.Context, r viewReader) *viewHandle {
 	r.StopAtKnownEnd(true)
 	opener := kernel.Thread(request)
 	h := &viewHandle{r: r, n: n, opener: opener, process: opener.Process(), end: newViewEnd(), stopEvents: n.m.watchView(request, n, r)}
+	h.end.cleanings = h.cleanings()
 	n.m.openViews.add(h)
 	n.hasPages.Store(false)
 	n.mu.Lock()
@@ -227,7 +228,13 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 func (h *viewHandle) readOrWait(ctx context.Context, dest []byte, off int64) ([]byte, *view.Bytes, error) {
 	for {
 		text, buf, err := h.read(ctx, off, len(dest))
-		if err == nil && len(text) < len(dest) && (h.endsEarly(kernel.Of(ctx), off, len(text)) || h.mayLackRecords()) {
+		switch {
+		case err != nil || len(text) == len(dest):
+		case h.endsEarly(kernel.Of(ctx), off, len(text)):
+			h.r.StopAtKnownEnd(false)
+			text, err = h.readNew(ctx, text, dest, off)
+			h.stopAgain()
+		case h.mayLackRecords():
 			text, err = h.readNew(ctx, text, dest, off)
 		}
 		if err == nil {

@@ -50,6 +50,7 @@ type fakePartition struct {
 
 func (p *fakePartition) Name() string       { return "t-0" }
 func (p *fakePartition) ID() uint32         { return 1 }
+func (p *fakePartition) Cleanings() int64   { return 0 }
 func (p *fakePartition) Identity() string   { return "t" }
 func (p *fakePartition) Writable() bool     { return true }
 func (p *fakePartition) Deleted() bool      { return false }

@@ -27,6 +27,8 @@ type viewEnd struct {
 	told, readTo int64
 	// newFrom is where the records after the open begin at the latest: the first size, or the first end of file.
 	newFrom int64
+	// cleanings are those of the logs when the end was set.
+	cleanings int64
 }
 
 func newViewEnd() viewEnd { return viewEnd{givenAt: -1, newFrom: math.MaxInt64} }
@@ -92,18 +94,34 @@ func (h *viewHandle) isJump(r *kernel.Request, off int64) bool {
 	return !r.FillsPages && off > max(e.readTo, e.told)
 }
 
-// endsEarly reports whether a short read has ended before text that the program knows of, and then lets the reader go on. During an
-// append, a size can have records that the log doesn't count yet. And a program that jumps has its position from elsewhere.
+// endsEarly reports whether the end must move on after a short read. During an append, a size can have records that the log doesn't
+// count yet. A program that jumps has its position from elsewhere. And the cleaner may have removed the newest record of a key in
+// favor of one after the end.
 func (h *viewHandle) endsEarly(r *kernel.Request, off int64, size int) bool {
 	isMissed := size == 0 && h.isJump(r, off)
 	e := &h.end
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.isPassed || off+int64(size) >= e.told && !isMissed {
+	if e.isPassed {
 		return false
 	}
-	h.r.StopAtKnownEnd(true)
-	return true
+	before := e.cleanings
+	e.cleanings = h.cleanings()
+	return isMissed || off+int64(size) < e.told || e.cleanings != before
+}
+
+func (h *viewHandle) cleanings() int64 {
+	if text := textOf(h.r); text != nil {
+		return text.Cleanings()
+	}
+	return h.n.p.Cleanings()
+}
+
+// stopAgain sets the end to that of the log.
+func (h *viewHandle) stopAgain() {
+	h.end.mu.Lock()
+	defer h.end.mu.Unlock()
+	h.r.StopAtKnownEnd(!h.end.isPassed)
 }
 
 // hasEnd reports whether the program has got a size or an end of file.

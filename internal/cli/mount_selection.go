@@ -60,7 +60,7 @@ func selectTopics(c *cli.Context, all source.Store, selection *selected.Selectio
 		offerSetAside(c, dirs)
 	}
 	store := selected.New(all, *selection)
-	schemas.ShowOnly(&registry.Shown{Has: selection.Has, LookUp: store.LookUpSchemas})
+	schemas.ShowOnly(&registry.Shown{Has: store.MayHave, LookUp: store.LookUpSchemas})
 	return store
 }
 

@@ -104,6 +104,8 @@ type Partition interface {
 	// Offline returns the reason why the partition can't be read or written, or nil.
 	Offline() error
 	Status(ctx context.Context) partition.Status
+	// Cleanings rises whenever the store finds that the cleaner may have removed records.
+	Cleanings() int64
 	// Bounds returns the log start offset and the end of the log, after a Refresh.
 	Bounds(ctx context.Context) (start, end int64, err error)
 	// DeleteRecords deletes the records below an offset, and returns the new log start offset.

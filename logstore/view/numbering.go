@@ -24,6 +24,9 @@ func (v *Views) generation(from int64) generation {
 	return generation{max(v.Log.LogStartOffset(), from), v.replaced.Load() + v.Log.LateCommits()}
 }
 
+// Cleanings returns how many segments were cleaned or truncated since the log was opened.
+func (v *Views) Cleanings() int64 { return v.replaced.Load() }
+
 // Generation returns a number that views of the same records share as long as their positions are the same. It is
 // valid until the store is closed.
 func (v *View) Generation() uint64 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
@@ -13,11 +12,13 @@ import (
 // Latest looks for the latest version of a subject that isn't deleted, as schema.Lookup describes it. It returns an error if
 // it can't tell whether there is one, or if the topic can't use it.
 func (r *Registry) Latest(subject string, tp naming.TopicPartition) (schema.Lookup, error) {
-	if !r.shown.hasSubject(subject) {
+	if !r.shown.hasSubject(r.ctx, subject) {
 		return schema.Lookup{}, nil
 	}
 	found, err := r.askLatest(subject, tp)
-	found.Candidates = slices.DeleteFunc(slices.Clone(found.Candidates), func(other string) bool { return !r.shown.hasSubject(other) })
+	if r.shown != nil {
+		found.Candidates = nil
+	}
 	r.shown.add(schema.ID{Number: found.ID})
 	switch {
 	case err != nil:

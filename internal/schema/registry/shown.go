@@ -14,7 +14,7 @@ import (
 // Shown limits the schemas that users can ask for to those of some topics: the versions of their subjects, and whatever their
 // records refer to. Decoding isn't limited.
 type Shown struct {
-	Has func(topic string) bool
+	Has func(ctx context.Context, topic string) bool
 	// LookUp decodes a partition's records with this registry, until isFound returns true.
 	LookUp func(ctx context.Context, tp naming.TopicPartition, isFound func() bool) error
 	// ids has those that a record has referred to, and those of the shown subjects' latest versions.
@@ -33,12 +33,12 @@ func (s *Shown) add(id schema.ID) {
 }
 
 // hasSubject reports whether a subject is TOPIC-key or TOPIC-value for a shown topic. Any other name may be a hidden topic's.
-func (s *Shown) hasSubject(subject string) bool {
+func (s *Shown) hasSubject(ctx context.Context, subject string) bool {
 	if s == nil {
 		return true
 	}
 	topic, field, _ := strings.CutLast(schema.NewVersion("", subject, 0).Subject, "-")
-	return (field == "key" || field == "value") && s.Has(topic)
+	return (field == "key" || field == "value") && s.Has(ctx, topic)
 }
 
 // only returns the result of looking up an ID for a partition, or an error that doesn't tell whether the ID exists.

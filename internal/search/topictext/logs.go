@@ -46,12 +46,21 @@ func (o offsets) of(log int) int64 {
 
 // A snapshot is where the logs have ended at one moment.
 type snapshot struct {
-	ends offsets
+	ends  offsets
+	parts []source.Partition
 	// modified is when the newest log was changed.
 	modified time.Time
 	// taken is when the source has answered, and took how long that has needed.
 	taken time.Time
 	took  time.Duration
+}
+
+// Cleanings returns the sum of those of all partitions. The text must be open.
+func (t *Text) Cleanings() (sum int64) {
+	for _, p := range t.latest.Load().parts {
+		sum += p.Cleanings()
+	}
+	return sum
 }
 
 // ends returns those of the latest snapshot.
@@ -85,6 +94,7 @@ func (t *Text) refresh(ctx context.Context, isOpening bool) error {
 	t.update(all)
 	for _, l := range t.logs {
 		latest.ends = append(latest.ends, l.End)
+		latest.parts = append(latest.parts, l.Partition)
 		if modified := l.ModTime(); modified.After(latest.modified) {
 			latest.modified = modified
 		}

@@ -27,6 +27,8 @@ type extent struct {
 	abortedEnd int64
 	// toldEnds is set if its fetch has told all that Bounds would.
 	toldEnds bool
+	// hasGap is set if some offsets of its fetch have no record.
+	hasGap bool
 	// lease is for the memory of batches. All parts of an extent have the same.
 	lease *lease
 }
@@ -58,6 +60,9 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, last batch.Header, er
 			c.batches = c.batches[:n+h.Size()]
 		default:
 			c.batches = append(c.batches, rest[:h.Size()]...)
+		}
+		if h.Magic == batch.Magic && (h.BaseOffset > c.next || int64(h.Count) < h.NextOffset()-h.BaseOffset) {
+			c.hasGap = true
 		}
 		if c.size == 0 && h.Magic == batch.Magic {
 			c.from = min(c.from, h.BaseOffset)

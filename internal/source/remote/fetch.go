@@ -138,6 +138,10 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 			return extent{}, err
 		}
 		c.next = f.End
+		c.hasGap = true
+	}
+	if c.hasGap {
+		p.gaps.Add(1)
 	}
 	current := p.update(r, func(l *logState) {
 		l.start, l.asked = max(l.start, f.LogStart), time.Now()

@@ -46,6 +46,8 @@ type Partition struct {
 	head     head
 	producer producer
 	refused  partition.LastRefused
+	// gaps counts the fetches with a gap.
+	gaps atomic.Int64
 	// history is nil until a text is asked for its numbering. savedHistory reads its file once.
 	history      atomic.Pointer[history]
 	savedHistory func() *shifts.File
@@ -110,6 +112,9 @@ func (p *Partition) ID() uint32 { return p.id }
 
 // Deleted reports whether the partition is known to be deleted.
 func (p *Partition) Deleted() bool { return p.topic.Deleted() }
+
+// Cleanings counts the fetches with a gap. A broker doesn't tell when the records were removed.
+func (p *Partition) Cleanings() int64 { return p.gaps.Load() }
 
 // Offline returns the reason if the partition had no leader when the cluster was last asked.
 func (p *Partition) Offline() error {

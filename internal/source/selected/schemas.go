@@ -2,12 +2,21 @@ package selected
 
 import (
 	"context"
+	"errors"
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
+	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 )
+
+// MayHave reports whether a topic is shown, unless it is known not to exist. A pattern also matches the subjects of deleted topics.
+func (s *Store) MayHave(ctx context.Context, topic string) bool {
+	_, err := s.Topic(ctx, topic)
+	return !errors.Is(err, logstore.ErrUnknownTopic) && !errors.Is(err, layout.ErrInvalidTopic)
+}
 
 // LookUpSchemas looks up the schemas of a partition's records, as a reader does, until isFound returns true. It reads the newest
 // records, and then those that no earlier call has read.

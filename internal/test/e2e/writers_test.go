@@ -58,7 +58,8 @@ var servedAddress = regexp.MustCompile(`serving on (127\.0\.0\.1:[0-9]+)`)
 // serveCluster makes a new cluster the source of a script.
 func serveCluster(env *testscript.Env) error {
 	var log fixture.Buffer
-	server := exec.Command("klogfs", "serve", "--create", "--allow-delete", "--listen", "127.0.0.1:0", filepath.Join(env.WorkDir, "served"))
+	server := exec.Command("klogfs", "serve", "--create", "--allow-delete", "--listen", "127.0.0.1:0",
+		"-c", "log.cleaner.backoff.ms=500", filepath.Join(env.WorkDir, "served"))
 	server.Stderr = &log
 	if err := server.Start(); err != nil {
 		return err

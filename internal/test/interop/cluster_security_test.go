@@ -132,7 +132,7 @@ func (s *secureBroker) mountsWithLeastRights(t *testing.T) {
 	lines = append(lines, "last\n"...)
 	checkEqual(t, "values in the broker", c.kcat(topic, 0), lines)
 
-	m = s.newMount(t, "SASL_PLAINTEXT", securePlain(user))
+	m = s.newMount(t, "SASL_PLAINTEXT", securePlain(user), "--estimate-for", "stat")
 	if size := m.sizeOf(partition + "/values"); size < int64(len(lines)) {
 		t.Errorf("the size is %d, but the text has %d bytes", size, len(lines))
 	}

@@ -41,7 +41,7 @@ func testClusterAnnouncedSizes(t *testing.T, c *testCluster) {
 		}
 		values := c.produce(tt.records, kgo.ProducerBatchCompression(tt.codec), kgo.MaxBufferedRecords(len(tt.records)))
 		for _, view := range []string{"values", "records.jsonl"} {
-			m, name := c.mountWithTimeout(endlessTimeout), tt.topic+"-0/"+view
+			m, name := c.mountWithTimeout(endlessTimeout, "--estimate-for", "stat"), tt.topic+"-0/"+view
 			announced, tail := m.sizeOf(name), m.output("tail -n 3", name)
 			text := m.output("cat", name)
 			t.Logf("%s: %d bytes announced for %d", name, announced, len(text))
@@ -57,10 +57,10 @@ func testClusterAnnouncedSizes(t *testing.T, c *testCluster) {
 	}
 }
 
-// sizeOf returns the size that programs get which only list a file.
+// sizeOf returns the size that streaming programs get, if the mount has --estimate-for stat.
 func (m *mount) sizeOf(name string) int64 {
 	m.t.Helper()
-	size, err := strconv.ParseInt(strings.Fields(string(m.output("du -b", name)))[0], 10, 64)
+	size, err := strconv.ParseInt(strings.Fields(string(m.output("stat -c %s", name)))[0], 10, 64)
 	if err != nil {
 		m.t.Fatal(err)
 	}

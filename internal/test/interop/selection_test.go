@@ -35,7 +35,7 @@ register() {
 	}' >> _sel-0/write.jsonl
 }
 register sel-hush-value 1 hush; register sel-open-value 2 open; register shop.Order 3 shared; register shop.hush 4 hush
-register hush-too-key 5 hush; register sel-open-old 4 hush; register sel-avro-hush-key 2 open
+register hush-too-key 5 hush; register sel-open-old 4 hush; register sel-gone-key 4 hush
 printf 'gone\ntea\n' >> sel-open-0/write
 printf '\0\0\0\0\3\2' > sel-avro-0/write.blob
 printf 'hush\nhush\n' >> sel-hush-0/write
@@ -92,7 +92,8 @@ func inSelection(t *testing.T, m *mount, script string) string {
 }
 
 func checkShown(t *testing.T, m *mount) {
-	const script = `ls topics groups groups/sel; jq .topics,.partitions status.json; klogfs topic list .
+	const script = `exec 2> /dev/null # a mirror has warnings
+		ls topics groups groups/sel | grep -vx other; jq .topics,.partitions status.json; klogfs topic list .
 		jq -r .schema sel-avro-0/schema/3 sel-open-0/schema/2 | grep -o -e shared -e open
 		klogfs cat --format decoded . 'sel-a*'; cat sel-avro-0/decoded.jsonl; klogfs cat . '*' | grep -ac .; klogfs cat --group sel .`
 	const want = `groups: sel groups/sel: sel-open-0 status.json topics: sel-avro sel-open 2 2 sel-avro sel-open shared open ` +
@@ -108,7 +109,7 @@ func checkShown(t *testing.T, m *mount) {
 // readEverything returns the content of all listed files, and of the hidden ones that the manual or a command knows.
 func readEverything(t *testing.T, m *mount) map[string]string {
 	names := []string{tree.SetAsideFile, tree.GapsFile, "groups/sel/" + tree.OffsetsFile, "groups/sel/" + tree.ExpiresFile}
-	names = append(names, "sel-open-0/schema/sel-open-old.latest") // it must not unlock its ID
+	names = append(names, "sel-open-0/schema/sel-open-old.latest", "sel-open-0/schema/sel-gone-key.latest") // they must not unlock their ID
 	for _, name := range logstore.RootFileNames {
 		names = append(names, "raw/"+name)
 	}
@@ -167,7 +168,7 @@ var selectionCommands = map[string][]string{
 
 func checkCommandsKeepSecret(t *testing.T, m *mount) {
 	_, commands, _ := strings.Cut(inSelection(t, m, "klogfs --help"), "COMMANDS:")
-	found := regexp.MustCompile(`(?m)^   ([a-z][a-z-]+)`).FindAllStringSubmatch(commands, -1)
+	found := regexp.MustCompile(`(?m)^   ([a-z][a-z-]+)[, ] `).FindAllStringSubmatch(commands, -1)
 	if len(found) != len(selectionCommands) {
 		t.Errorf("klogfs has %d commands, and the test has %d", len(found), len(selectionCommands))
 	}

@@ -1,8 +1,10 @@
 """A reader of a view gets one end of file where the view ended when it was opened, and never before a size that it was told."""
 import os
+import select
 import subprocess
+from pathlib import Path
 
-from common import IN, KIND, create, create_large, start, until, write
+from common import IN, KIND, create, create_large, start, status, until, write
 
 
 def read_all(fd: int, size: int = 1 << 20) -> bytes:
@@ -50,15 +52,36 @@ def check_jump(view: str) -> None:
     os.close(fd)
 
 
+def check_cleaned() -> None:
+    """The cleaner replaces a record before the end by one after it. No key may be missing."""
+    create("table")
+    Path(f"{IN}/topics/table/config").write_text("cleanup.policy=compact\nsegment.bytes=1048576\nmin.cleanable.dirty.ratio=0\n")
+    keys = 40_000
+    lines = b"".join(b"%d\t%0999d\n" % (key, key) for key in range(keys))
+    write("table", lines, "write.tsv")
+    until(lambda: status("mnt/table-0")["logEndOffset"] == keys)
+    readers = [start("cat", f"mnt/{view}/records.tsv", stdout=subprocess.PIPE) for view in ("table-0", "topics/table")]
+    until(lambda: all(select.select([reader.stdout], [], [], 0)[0] for reader in readers))  # they wait for their pipes
+    write("table", lines + b"filler\t%0999d\n" % 0 * 2000, "write.tsv")
+    if KIND == "cluster":
+        first = ["klogfs", "cat", "-n", "1", "--printf", "%o", os.environ["SOURCE"], "table"]
+        until(lambda: int(subprocess.check_output(first)) == keys)
+    else:
+        Path(f"{IN}/control").write_text("compact table\n")
+    for reader in readers:
+        found = {line.split(b"\t")[0] for line in reader.communicate()[0].splitlines()}
+        assert len(found - {b"filler"}) == keys, (reader.args, len(found))
+
+
 def check_busy() -> None:
     """Each read of these programs finds new records."""
     create("busy")
     start("bash", "-c", f"""while :; do echo '{{"n":1}}'; sleep 0.0002; done >> {IN}/busy-0/write""")
     until(lambda: os.path.getsize("mnt/busy-0/values") > 1000)
     start("tail", "-s", "0.01", "-f", "mnt/busy-0/values", stdout=subprocess.DEVNULL)  # its sizes don't count for the others
-    slow = "import os, time\nwhile os.read(0, 64): time.sleep(0.02)"
     for view in "mnt/busy-0/values", "mnt/topics/busy/values":
-        subprocess.run(["bash", "-c", f"exec python3 -c '{slow.replace('64', str(os.path.getsize(view) // 20))}' < {view}"], check=True, timeout=60)
+        slow = f"import os, time\nwhile os.read(0, {os.path.getsize(view) // 20}): time.sleep(0.02)"
+        subprocess.run(["bash", "-c", f"exec python3 -c '{slow}' < {view}"], check=True, timeout=60)
         query = f"select count(*) > 0 from read_json('{view}')"
         assert subprocess.check_output(["duckdb", "-csv", "-noheader", "-c", query], timeout=60) == b"true\n"
 
@@ -73,6 +96,8 @@ check_one_end("large", "mnt/large-0/records.tsv")
 check_told("mnt/small-0/values")
 check_told("mnt/topics/small/values")
 check_jump("mnt/small-0/values")
+check_jump("mnt/topics/small/values")
+check_cleaned()
 check_busy()
 
 if KIND != "disk":

@@ -53,7 +53,8 @@ def check_sizes() -> None:
             run(f"seq {count} | {line} | klogfs produce --quiet -z {codec} -p {partition} {IN} {codec}")
     mount_again()
     names = "values", "records.jsonl", "records.tsv", "decoded.jsonl"
-    views = [f"mnt/{directory}/{name}" for directory in ("topics/none", "none-0", "none-1", "zstd-0", "zstd-1", "topics/zstd") for name in names]
+    directories = "topics/none", "none-0", "none-1", "zstd-0", "zstd-1", "topics/zstd"  # the last needs the samples before it
+    views = [f"mnt/{directory}/{name}" for directory in directories for name in names]
     if KIND == "cluster":
         assert 1000 < int(run("ls -l mnt/topics/short/values").split()[4]) < 4000
         run("ls -l mnt/topics/*/; du mnt/topics; find mnt/topics -size +1M")
