@@ -53,6 +53,7 @@ func (s *stream) step(ctx context.Context, want int) (bool, error) {
 		return false, nil
 	}
 	if s.at.offset >= s.end && s.at.partial == 0 && s.at.pos >= s.skipBelow {
+		s.recycleExtent()
 		s.noteEnd()
 		return false, nil
 	}
@@ -66,6 +67,14 @@ func (s *stream) step(ctx context.Context, want int) (bool, error) {
 		return true, nil // the next step finds the error again
 	}
 	return err == nil, err
+}
+
+// recycleExtent gives back the memory of the last extent, unless some of its batches are still to come.
+func (s *stream) recycleExtent() {
+	if !s.extent.has(s.at.offset) && !s.decoded.rest.has(s.at.offset) && len(s.decoded.runs) == 0 {
+		s.extent.lease.release()
+		s.extent = extent{}
+	}
 }
 
 // catchUp moves on to the log start offset, and back to the end of a truncated log.
