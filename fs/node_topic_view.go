@@ -151,7 +151,9 @@ func (c currentNumbering) Numbering(ctx context.Context) (uint64, error) {
 }
 
 // stat returns the size of a text, and sets the inode number. open is the node with which the text is open, or nil.
-func (n *topicViewNode) stat(request context.Context, program caller.Program, text *topictext.Text, numbered sizedText, open *viewNode) (announced, error) {
+func (n *topicViewNode) stat(
+	request context.Context, program caller.Program, text *topictext.Text, numbered sizedText, open *viewNode,
+) (announced, error) {
 	if open != nil && !open.isOpenIn(kernel.Thread(request)) { // lsof looks at the files of others
 		open = nil
 	}

@@ -131,8 +131,8 @@ func (h *viewHandle) hasEnd() bool {
 	return h.end.newFrom < math.MaxInt64
 }
 
-// outlast is called when a read has failed. During an outage, a follower gets an end of file, or waits for the text that it was
-// told of. Then outlast reports that the read must be repeated.
+// outlast is called when a read has failed. During an outage, a follower gets an end of file, or waits if its last size has
+// more text. After a wait, the read must be repeated.
 func (h *viewHandle) outlast(request context.Context, off int64, cause error) (repeats bool, _ error) {
 	const pause = 100 * time.Millisecond
 	h.end.mu.Lock()

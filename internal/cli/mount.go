@@ -135,12 +135,7 @@ func mount(c *cli.Context, from open.Address, selection *selected.Selection, ker
 		}
 	}
 	defer readSchemasFrom(c, schemas, opened.Source)()
-	if names, err := os.ReadDir(point); err == nil && len(names) > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "klogfs: files in %s are hidden while it is mounted\n", point)
-	}
-	if isClosedToItsUser(opts) {
-		note(c, "only %s can use this mount: add --allow-other to let other users in", userName(uint32(os.Getuid())))
-	}
+	noteSurprises(c, point, opts)
 	store := opened.Source.(source.Store)
 	if selection != nil {
 		store = selectTopics(c, store, selection, schemas)
@@ -259,6 +254,16 @@ func countPartitions(c *cli.Context, store source.Store) (n int) {
 		}
 	}
 	return n
+}
+
+// noteSurprises tells the user about files that the mount will hide, and about users that it will keep out.
+func noteSurprises(c *cli.Context, point string, opts fs.Options) {
+	if names, err := os.ReadDir(point); err == nil && len(names) > 0 {
+		fmt.Fprintf(c.App.ErrWriter, "klogfs: files in %s are hidden while it is mounted\n", point)
+	}
+	if isClosedToItsUser(opts) {
+		note(c, "only %s can use this mount: add --allow-other to let other users in", userName(uint32(os.Getuid())))
+	}
 }
 
 // announce reports that the store is mounted: to the log, to stderr and to systemd.

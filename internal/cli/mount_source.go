@@ -142,7 +142,9 @@ func warnOfIncomplete(c *cli.Context, store *local.Store) {
 }
 
 // openRemoteToMount opens a cluster or a bucket.
-func openRemoteToMount(c *cli.Context, from open.Address, selection *selected.Selection, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
+func openRemoteToMount(
+	c *cli.Context, from open.Address, selection *selected.Selection, opts logstore.Options, endpoint *mountEndpoint,
+) (*mountSource, error) {
 	if from.Bucket != "" {
 		return openBucketToMount(c, from, opts, endpoint)
 	}

@@ -86,8 +86,10 @@ func (t *Text) Estimate(ctx context.Context) (int64, error) {
 // guess returns the length of a text of which no record was seen. It assumes large batches without compression.
 func (t *Text) guess(offsets, bytes int64) int64 {
 	const (
-		// These are bytes for each record: in a log of unknown size, for its framing there, and for the other fields of its JSON.
-		usualRecord, framing, fields = 100, 8, 150
+		// These are bytes for each record.
+		usualRecord = 100 // in a log of unknown size
+		framing     = 8   // in a batch
+		fields      = 150 // in its JSON, beside the data
 	)
 	data := cmp.Or(bytes, usualRecord*offsets) - framing*offsets
 	for _, l := range t.logs {

@@ -94,7 +94,7 @@ func (s *Store) Sample(ctx context.Context) (*activity.Sample, error) { return s
 func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {
 	read := s.all.Abilities().Monitor.Logs(ctx, sample)
 	sample.Partitions = slices.DeleteFunc(sample.Partitions, func(p activity.Partition) bool { return !s.has(p.Topic) })
-	if sample.Endpoint != nil { // the cluster is klogfs serve, which tells of all its groups
+	if sample.Endpoint != nil { // the cluster is klogfs serve, which lists all its groups
 		sample.Endpoint.Groups = []activity.Group{}
 	}
 	return read

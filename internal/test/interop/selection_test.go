@@ -151,7 +151,7 @@ func readEverything(t *testing.T, m *mount) map[string]string {
 	return all
 }
 
-// selectionCommands has the uses of each command that could tell of other topics. Each runs in the root of the mount.
+// selectionCommands has the uses of each command that could reveal other topics. Each runs in the root of the mount.
 var selectionCommands = map[string][]string{
 	"mount": {"--read-only . $TMP/m", "--read-only raw $TMP/m"}, "follow": {"--topic '*' --from earliest ."},
 	"cat":     {"--json . '*' '_*'", "--latest . '*'", "--tail 5 . '*'", "--follow . '*'", ". hus", ". sel-hus", "--group sel-hus .", "raw '*'"},
