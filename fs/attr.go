@@ -83,6 +83,9 @@ const (
 	kindTopicWriteDecoded
 	kindFetchOne
 	kindStableEnd
+	kindRows
+	kindUnreadRows
+	kindFollowRows
 )
 
 // inode returns the identity of a node: the inode number that stat shows, and a generation. The

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"klogfs/batch"
+	"klogfs/internal/search"
 	"klogfs/internal/search/topictext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/admission"
@@ -16,6 +17,7 @@ import (
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/keys"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
@@ -60,6 +62,8 @@ var errnos = []struct {
 	{errOpenMemory, syscall.ENOBUFS},
 	{textfile.ErrEstimated, syscall.EFBIG},
 	{topictext.ErrTooLarge, syscall.EFBIG},
+	{search.ErrCompacted, syscall.ESTALE},
+	{keys.ErrTooMany, syscall.EFBIG},
 	{source.ErrTimeout, syscall.ETIMEDOUT},
 	{source.ErrTooFewReplicas, syscall.EAGAIN},
 	{source.ErrDenied, syscall.EACCES},

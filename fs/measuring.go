@@ -73,12 +73,12 @@ type measuredView struct {
 
 // records identifies a selection of records.
 type records struct {
-	partition uint32
-	isTopic   bool
-	only      view.Selection
+	partition         uint32
+	isTopic, isLatest bool
+	only              view.Selection
 }
 
-func (n *viewNode) records() records { return records{n.p.ID(), n.isTopic, n.only} }
+func (n *viewNode) records() records { return records{n.p.ID(), n.isTopic, n.isLatest, n.only} }
 
 // measurement is a view that programs wait for. They measure it in turn, so the first one does the work. If that
 // one is interrupted, the next one goes on from there.

@@ -101,6 +101,8 @@ type Mount struct {
 	topicTexts *topictext.Texts
 	// justMeasured has a *topictext.Text for a viewBy.
 	justMeasured sync.Map
+	// foundKeys has a *foundKey for a thread whose lookup the kernel is about to repeat.
+	foundKeys sync.Map
 	// hasPassthrough is set if the kernel offers passthrough, and this process may use it.
 	hasPassthrough bool
 	// noPassthrough holds the log directories whose files the kernel can't read without klogfs,

@@ -70,6 +70,8 @@ type followHandle struct {
 	n *followNode
 	// wasRead is set after the first read(2).
 	wasRead atomic.Bool
+	// undecoded is nil until the text has come to a record without a row. It fails all later reads.
+	undecoded atomic.Pointer[error]
 
 	mu sync.Mutex
 	// late has the reads that were left behind, oldest first. Their text is still due.
@@ -81,6 +83,9 @@ type followHandle struct {
 func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.ReadResult, syscall.Errno) {
 	if h.refusesSplice(kernel.Of(ctx)) {
 		return nil, syscall.EINVAL
+	}
+	if cause := h.undecoded.Load(); cause != nil {
+		return nil, h.n.m.errno("follow", h.n.p.Name(), *cause)
 	}
 	noWait := kernel.Of(ctx).NoWait
 	if noWait {
@@ -94,6 +99,14 @@ func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.Rea
 	}
 	if err != nil {
 		return nil, h.n.m.errno("follow", h.n.p.Name(), err)
+	}
+	text, cause := h.n.format.CutAtUndecoded(text)
+	if cause != nil {
+		h.undecoded.Store(&cause)
+	}
+	if cause != nil && len(text) == 0 {
+		release(buf)
+		return nil, h.n.m.errno("follow", h.n.p.Name(), cause)
 	}
 	h.n.m.traffic.countText(h.n.p, text)
 	return reply{text, buf}, 0

@@ -22,11 +22,25 @@ import (
 
 const nameKeys = "keys"
 
-// compacted returns a topic as a source.KeyedTopic. It returns false if the topic isn't compacted. Such a topic has no
-// keys/, because retention may delete the newest value of a key while older values of other keys stay.
-func compacted(t source.TopicLog) (source.KeyedTopic, bool) {
-	keyed, ok := t.(source.KeyedTopic)
-	return keyed, ok && keyed.Compacted()
+// hasKeys reports whether a topic has keys/. One that isn't compacted has none, because retention may delete the newest value of a key
+// while older values of other keys stay. A user who may not read the configuration must know that.
+func hasKeys(t source.KeyedTopic) bool {
+	isCompacted, isKnown := t.Compacted()
+	return isCompacted || !isKnown
+}
+
+// keyedTopic returns the topic, with its current cleanup.policy.
+func (n *topicNode) keyedTopic(request context.Context) (log source.KeyedTopic, err error) {
+	err = kernel.UntilTerminated(request, func(ctx context.Context) error {
+		t, err := n.m.store.TopicLog(ctx, n.topic)
+		if err != nil {
+			return err
+		}
+		log = t.(source.KeyedTopic)
+		log.AwaitPolicy(ctx)
+		return ctx.Err()
+	})
+	return log, err
 }
 
 func (n *topicNode) idKeys() gofs.StableAttr {
@@ -36,12 +50,11 @@ func (n *topicNode) idKeys() gofs.StableAttr {
 // enterKeys looks up the directory of a compacted topic's keys, and starts to read them.
 func (n *topicNode) enterKeys(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	n.m.awaitClosedBriefly(ctx, n.topic) // the policy may just have been written
-	t, err := n.m.store.TopicLog(ctx, n.topic)
+	log, err := n.keyedTopic(ctx)
 	if err != nil {
 		return nil, n.m.errno("look up topic", n.topic, err)
 	}
-	log, ok := compacted(t)
-	if !ok {
+	if !hasKeys(log) {
 		return nil, syscall.ENOENT
 	}
 	log.KeysStatus()
@@ -56,7 +69,7 @@ type keysNode struct {
 }
 
 // Deleted reports whether the topic was deleted, or is no longer compacted. Only the policy of a writable store is known at once.
-func (n *keysNode) Deleted() bool { return n.log.Deleted() || n.log.Writable() && !n.log.Compacted() }
+func (n *keysNode) Deleted() bool { return n.log.Deleted() || n.log.Writable() && !hasKeys(n.log) }
 
 // HasEndlessNames implements kernel.EndlessDir.
 func (*keysNode) HasEndlessNames() {}
@@ -93,13 +106,40 @@ func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	}
 	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.IsOpen(f.id) // must come first: the record may be appended in between
-	r, err := f.record()
+	r, err := n.find(ctx, f, name)
 	if err != nil && (!errors.Is(err, layout.ErrNoRecord) || !written) {
 		return nil, n.m.errno("look up key", f.name, err)
 	}
 	f.r = r
 	f.attr(&out.Attr)
 	return n.NewInode(ctx, f, f.version(ctx, written)), 0
+}
+
+// foundKey is the result of a lookup.
+type foundKey struct {
+	file gofs.StableAttr
+	r    *recordNode
+	err  error
+}
+
+// find returns the newest record of a key for a lookup. If the kernel has another node for the name, it drops that, and repeats the
+// lookup at once. That must not take further round trips.
+func (n *keysNode) find(ctx context.Context, f *keyNode, name string) (*recordNode, error) {
+	const longestRepeat = 10 * time.Millisecond
+	thread := kernel.Thread(ctx)
+	if last, ok := n.m.foundKeys.LoadAndDelete(thread); ok && last.(*foundKey).file == f.id {
+		return last.(*foundKey).r, last.(*foundKey).err
+	}
+	begun := time.Now()
+	r, err := f.record(ctx)
+	f.r = r
+	old := n.GetChild(name)
+	if n.m.info.Slow() && thread != 0 && old != nil && old.StableAttr() != f.version(ctx, n.m.writing.IsOpen(f.id)) {
+		found := &foundKey{f.id, r, err}
+		n.m.foundKeys.Store(thread, found)
+		time.AfterFunc(min(time.Since(begun)/2, longestRepeat), func() { n.m.foundKeys.CompareAndDelete(thread, found) })
+	}
+	return r, err
 }
 
 // Create creates the file of a key that has no value. The key gets one when the file is closed.
@@ -113,6 +153,7 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	case isTemporary(flags):
 		return nil, nil, 0, n.refuse(n.pathOf(name), writing.ErrTemporary)
 	}
+	n.m.foundKeys.Delete(kernel.Thread(ctx))
 	f := n.file(ctx, name, []byte(key))
 	if n.m.admitGuest(ctx, f.id, flags) {
 		f.guest = n.m.guestOf(ctx, f.id)
@@ -147,7 +188,8 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	}
 	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.Unlink(ctx, f.id)
-	err := n.log.DeleteKey([]byte(key))
+	n.m.foundKeys.Delete(kernel.Thread(ctx))
+	err := n.m.untilEnded(ctx, func(ctx context.Context) error { return n.log.DeleteKey(ctx, []byte(key)) })
 	if written && errors.Is(err, layout.ErrNoRecord) {
 		return 0
 	}
@@ -169,34 +211,52 @@ func (n *keysNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) 
 	if errno := n.await(ctx); errno != 0 {
 		return nil, errno
 	}
-	d := &keyStream{n: n, keys: n.log.Keys()}
+	d := &keyStream{n: n, request: ctx}
+	err := kernel.UntilTerminated(ctx, func(ctx context.Context) (err error) {
+		d.keys, err = n.log.Keys(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, n.m.errno("list keys", n.log.Name(), err)
+	}
 	d.advance()
 	return d, 0
 }
 
 // keyStream lists keys while the directory is read.
 type keyStream struct {
-	n    *keysNode
-	keys *keys.List
-	next string // "" at the end
+	n       *keysNode
+	request context.Context
+	keys    *keys.List
+	next    string // "" at the end, and after err
+	err     error
 }
+
+func (d *keyStream) setRequest(ctx context.Context) { d.request = ctx }
 
 func (d *keyStream) advance() {
 	d.next = ""
-	for d.next == "" && d.keys.Next() {
-		if name, ok := tree.Escape(string(d.keys.Key())); ok {
-			d.next = name
+	d.err = kernel.UntilTerminated(d.request, func(ctx context.Context) error {
+		for {
+			more, err := d.keys.Next(ctx)
+			if !more {
+				return err
+			}
+			if name, ok := tree.Escape(string(d.keys.Key())); ok {
+				d.next = name
+				return nil
+			}
 		}
-	}
+	})
 }
 
 // HasNext reports whether there is another entry.
-func (d *keyStream) HasNext() bool { return d.next != "" || d.keys.Err() != nil }
+func (d *keyStream) HasNext() bool { return d.next != "" || d.err != nil }
 
 // Next returns the next entry.
 func (d *keyStream) Next() (fuse.DirEntry, syscall.Errno) {
 	if d.next == "" {
-		return fuse.DirEntry{}, d.n.m.errno("list keys", d.n.log.Name(), d.keys.Err())
+		return fuse.DirEntry{}, d.n.m.errno("list keys", d.n.log.Name(), d.err)
 	}
 	e := entry(d.next, namedInode(syscall.S_IFREG, d.n.id, kindKey, string(d.keys.Key())))
 	e.Off = uint64(d.keys.Position())
@@ -241,8 +301,13 @@ func (n *keyNode) version(ctx context.Context, written bool) gofs.StableAttr {
 }
 
 // record returns the newest record of the key as a file.
-func (n *keyNode) record() (*recordNode, error) {
-	p, r, err := n.log.FindKey(n.key)
+func (n *keyNode) record(request context.Context) (*recordNode, error) {
+	var p source.Partition
+	var r source.Record
+	err := kernel.UntilTerminated(request, func(ctx context.Context) (err error) {
+		p, r, err = n.log.FindKey(ctx, n.key)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -279,6 +344,9 @@ func (n *keyNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAt
 		return errno
 	}
 	if _, ok := in.GetSize(); ok && f == nil {
+		if to, ok := n.log.(source.PreparedTarget); ok {
+			to.Prepare(ctx)
+		}
 		empty := n.log.NewValueWriter(n.key)
 		writing.SetRouter(empty, n.m.writing.NewRouter(n.log, path.Dir(n.path), func() context.Context { return ctx }))
 		if errno := n.m.errno("truncate", n.name, empty.FlushContext(ctx)); errno != 0 {
@@ -290,19 +358,23 @@ func (n *keyNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAt
 
 // Open opens the value for reading, or a new value for writing.
 func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+	n.m.foundKeys.Delete(kernel.Thread(ctx))
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return n.openToWrite(ctx, flags)
 	}
 	if n.r == nil {
-		return nil, 0, n.lookUpAgain()
-	}
-	r, err := n.r.record(ctx)
-	if errors.Is(err, layout.ErrNoRecord) { // the cleaner removed it
-		return nil, 0, n.lookUpAgain()
+		return nil, 0, n.lookUpAgain(ctx)
 	}
 	var h gofs.FileHandle
-	if err == nil {
-		h, err = n.r.open(ctx, r)
+	err := kernel.UntilTerminated(ctx, func(ctx context.Context) error {
+		r, err := n.r.record(ctx)
+		if err == nil {
+			h, err = n.r.open(ctx, r)
+		}
+		return err
+	})
+	if errors.Is(err, layout.ErrNoRecord) { // the cleaner removed it
+		return nil, 0, n.lookUpAgain(ctx)
 	}
 	if err != nil {
 		return nil, 0, n.m.errno("open key", n.name, err)
@@ -315,8 +387,8 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 
 // lookUpAgain returns ESTALE if the key has another record now, so that the kernel looks up the
 // name again.
-func (n *keyNode) lookUpAgain() syscall.Errno {
-	if _, err := n.record(); err != nil {
+func (n *keyNode) lookUpAgain(ctx context.Context) syscall.Errno {
+	if _, err := n.record(ctx); err != nil {
 		return n.m.errno("open key", n.name, err)
 	}
 	return syscall.ESTALE

@@ -52,12 +52,15 @@ func (h *keyReader) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ 
 		return toErrno(err)
 	}
 	var value []byte
-	newest, err := h.n.record()
+	newest, err := h.n.record(ctx)
 	if err == nil && newest.p.ID() == h.n.r.p.ID() && newest.r.Offset() == h.n.r.r.Offset() {
 		return 0
 	}
 	if err == nil {
-		value, err = newest.r.ReadPart(ctx, record.PartValue)
+		err = kernel.UntilTerminated(ctx, func(ctx context.Context) (err error) {
+			value, err = newest.r.ReadPart(ctx, record.PartValue)
+			return err
+		})
 	}
 	if err != nil && !errors.Is(err, layout.ErrNoRecord) {
 		return h.n.m.errno("lock key", h.n.name, err)

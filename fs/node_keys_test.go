@@ -23,7 +23,7 @@ func (damagedTopic) Deleted() bool                            { return false }
 func (damagedTopic) Partitions() []source.Partition           { return nil }
 func (damagedTopic) NewValueWriter([]byte) source.ValueWriter { return fakeValueWriter{} }
 
-func (t damagedTopic) FindKey([]byte) (source.Partition, source.Record, error) {
+func (t damagedTopic) FindKey(context.Context, []byte) (source.Partition, source.Record, error) {
 	return t.p, damagedRecord{}, nil
 }
 

@@ -73,11 +73,12 @@ const (
 	nameJSONL   = "records.jsonl"
 	nameTSV     = "records.tsv"
 	nameDecoded = "decoded.jsonl"
+	nameRows    = "rows.jsonl"
 )
 
 // viewFormats has the formats of these views.
 var viewFormats = map[kind]format.Format{
-	kindValues: format.Values, kindJSONL: format.JSONL, kindTSV: format.TSV, kindDecoded: format.Decoded,
+	kindValues: format.Values, kindJSONL: format.JSONL, kindTSV: format.TSV, kindDecoded: format.Decoded, kindRows: format.Rows,
 }
 
 // partitionEntries are the entries of a partition's directory.
@@ -96,6 +97,7 @@ var partitionEntries = []struct {
 	{nameJSONL, syscall.S_IFREG, kindJSONL},
 	{nameTSV, syscall.S_IFREG, kindTSV},
 	{nameDecoded, syscall.S_IFREG, kindDecoded},
+	{nameRows, syscall.S_IFREG, kindRows},
 	{"offset", syscall.S_IFDIR, kindOffsets},
 	{"time", syscall.S_IFDIR, kindTimes},
 	{"segments", syscall.S_IFLNK, kindSegments},
@@ -112,6 +114,7 @@ var followFormats = map[string]struct {
 	"follow":               {kindFollow, format.Values},
 	"follow.jsonl":         {kindFollowJSONL, format.JSONL},
 	"follow.decoded.jsonl": {kindFollowDecoded, format.Decoded},
+	"follow.rows.jsonl":    {kindFollowRows, format.Rows},
 }
 
 // has reports whether the partition has an entry of a kind.

@@ -21,7 +21,7 @@ import (
 const rangeSign = ".."
 
 // rangeFormats are in the order in which their suffixes are tried.
-var rangeFormats = []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values}
+var rangeFormats = []format.Format{format.Rows, format.Decoded, format.JSONL, format.TSV, format.Values}
 
 // parseRange parses <a>..<b> with the suffix of a format. If an end is omitted, from or to isn't
 // changed. It returns false if the end is before the start.

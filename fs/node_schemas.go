@@ -65,7 +65,7 @@ func (n *schemasNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 		file := schema.File{Schema: s}
 		if err != nil {
 			file.Error = err.Error()
-			file.Unavailable = errors.Is(err, schema.ErrUnavailable)
+			file.Unavailable = errors.Is(err, format.ErrUnavailable)
 		} else {
 			file.ForKeys = s.Key
 			file.Owners = s.Owners

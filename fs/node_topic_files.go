@@ -30,6 +30,9 @@ func (m *Mount) newTopicTexts() *topictext.Texts {
 	}
 	return topictext.New(topictext.Options{
 		Source: m.can.WholeTopics, Info: m.info, MostJump: mostJump, Grace: m.opts.Grace, AwaitWriters: m.awaitReleases, Log: m.log,
+		WarnOfLatest: func(topic string, warning error) {
+			m.warn(path.Join(tree.TopicsDir, topic, nameLatest), 0, "it leaves out records", strings.ReplaceAll(warning.Error(), "\n", "; "))
+		},
 	})
 }
 
@@ -71,6 +74,11 @@ func (n *topicNode) enterReader(ctx context.Context, name string, out *fuse.Entr
 	if f, ok := followFormats[name]; ok {
 		return n.enterFollow(ctx, topic, f.format, topic.id(syscall.S_IFREG, f.kind), out), 0
 	}
+	for f := range format.Count {
+		if name == nameLatest+f.Suffix() {
+			return n.enterView(ctx, newLatestView(topic, f), out)
+		}
+	}
 	for _, e := range partitionEntries {
 		f, isView := viewFormats[e.kind]
 		switch {
@@ -85,8 +93,15 @@ func (n *topicNode) enterReader(ctx context.Context, name string, out *fuse.Entr
 	return nil, syscall.ENOENT
 }
 
+// newLatestView returns a view of each key's newest record.
+func newLatestView(t wholeTopic, f format.Format) *topicViewNode {
+	v := newTopicView(t, kindRange, nameLatest+f.Suffix(), f, view.Everything())
+	v.isLatest = true
+	return v
+}
+
 // readerEntries returns the entries of the views and of the directory time.
-func (n *topicNode) readerEntries() (entries []fuse.DirEntry) {
+func (n *topicNode) readerEntries(isCompacted bool) (entries []fuse.DirEntry) {
 	if n.m.topicTexts == nil {
 		return nil
 	}
@@ -97,6 +112,10 @@ func (n *topicNode) readerEntries() (entries []fuse.DirEntry) {
 		} else if e.kind == kindTimes {
 			entries = append(entries, entry(e.name, topic.id(syscall.S_IFDIR, kindTimes)))
 		}
+	}
+	if isCompacted {
+		v := newLatestView(topic, format.Rows)
+		entries = append(entries, entry(path.Base(v.name), v.number.id(0)))
 	}
 	return entries
 }

@@ -36,6 +36,9 @@ func newTopicView(t wholeTopic, k kind, name string, f format.Format, only view.
 }
 
 func (n *topicViewNode) newText() *topictext.Text {
+	if n.isLatest {
+		return n.m.topicTexts.Latest(n.topic.Partition, n.format)
+	}
 	return n.m.topicTexts.Text(n.topic.Partition, n.format, n.only)
 }
 
@@ -133,7 +136,7 @@ func (n *topicViewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fus
 	if errors.Is(err, fs.ErrClosed) { // no file is open, or it was closed since
 		text = n.newText()
 		size, err = n.stat(ctx, program, text, text, nil)
-		if err == nil && size.exact && thread != 0 {
+		if err == nil && size.exact && thread != 0 && !n.isLatest { // a state can't grow by the records that come before the open
 			n.keepForNextOpen(thread, text)
 		}
 	}

@@ -169,11 +169,14 @@ func (n *topicNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno)
 			entries = append(entries, entry(w.name, n.fileID(w.kind)))
 		}
 	}
-	entries = append(entries, n.readerEntries()...)
-	if log, err := n.m.store.TopicLog(ctx, n.topic); err == nil {
-		if _, ok := compacted(log); ok {
-			entries = append(entries, entry(nameKeys, n.idKeys()))
-		}
+	log, err := n.keyedTopic(ctx)
+	if err != nil {
+		return nil, n.m.errno("list topic", n.topic, err)
+	}
+	isCompacted, _ := log.Compacted()
+	entries = append(entries, n.readerEntries(isCompacted)...)
+	if isCompacted && !n.m.info.Slow() { // du and find would download a cluster's topic
+		entries = append(entries, entry(nameKeys, n.idKeys()))
 	}
 	for _, number := range t.Partitions {
 		p, err := n.m.store.Partition(ctx, naming.TopicPartition{Topic: n.topic, Partition: number})

@@ -28,6 +28,7 @@ var unreadFiles = []unreadFile{
 	{"unread", nameValues, format.Values, kindUnreadValues},
 	{"unread.jsonl", nameJSONL, format.JSONL, kindUnreadJSONL},
 	{"unread.decoded.jsonl", nameDecoded, format.Decoded, kindUnreadDecoded},
+	{"unread.rows.jsonl", nameRows, format.Rows, kindUnreadRows},
 }
 
 // stablePath is like pathOf, but also works after the directory was removed. A view's inode number depends on its path.

@@ -38,10 +38,12 @@ type viewNode struct {
 	p source.Partition
 	// isTopic is set in a topicViewNode. Then p is a wholeTopic, and the node must not select its text.
 	isTopic bool
-	name    string // the path in the mount
-	number  viewNumber
-	format  format.Format
-	only    view.Selection
+	// isLatest is set if that has only the newest record of each key.
+	isLatest bool
+	name     string // the path in the mount
+	number   viewNumber
+	format   format.Format
+	only     view.Selection
 	// deleted is set in an unreadNode. It is the number of offsets before only.From that were deleted before the group read them.
 	deleted int64
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
@@ -210,6 +212,11 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 	text, buf, err := h.readOrWait(ctx, dest, off)
 	if err != nil {
 		return nil, h.n.m.errno("read view", h.n.p.Name(), err)
+	}
+	text, err = h.n.format.CutAtUndecoded(text)
+	if err != nil && (len(text) == 0 || !h.readsOn(kernel.Of(ctx), off)) {
+		release(buf)
+		return nil, h.n.m.errno("read view", h.n.name, err)
 	}
 	if len(text) == 0 && off > 0 && h.n.lacksSize.Load() && kernel.Of(ctx).FillsPages && h.pastEnd.refuses(off, len(dest)) {
 		release(buf)

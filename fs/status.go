@@ -95,7 +95,7 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 	} else if err != nil {
 		return content{}, err
 	}
-	if log, ok := compacted(log); ok {
+	if log, ok := log.(source.KeyedTopic); ok && hasKeys(log) {
 		st.Keys = log.KeysStatus()
 	}
 	c, err := m.json(st, m.started)
@@ -125,7 +125,7 @@ func (m *Mount) partitionStatus(ctx context.Context, p source.Partition) (conten
 func (m *Mount) exactSizes(ctx context.Context, p source.Partition) map[string]bool {
 	exact := map[string]bool{}
 	for name, f := range map[string]format.Format{
-		nameValues: format.Values, nameJSONL: format.JSONL, nameTSV: format.TSV, nameDecoded: format.Decoded,
+		nameValues: format.Values, nameJSONL: format.JSONL, nameTSV: format.TSV, nameDecoded: format.Decoded, nameRows: format.Rows,
 	} {
 		is, err := abandonable(ctx, m, p.Select(f, view.Everything()).IsExact) // saved sizes may wait for their schemas
 		if err != nil {

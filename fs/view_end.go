@@ -94,6 +94,13 @@ func (h *viewHandle) isJump(r *kernel.Request, off int64) bool {
 	return !r.FillsPages && off > max(e.readTo, e.told)
 }
 
+// readsOn reports whether a read(2) begins where the furthest one has ended. Other readers may take a short read for the end.
+func (h *viewHandle) readsOn(r *kernel.Request, off int64) bool {
+	h.end.mu.Lock()
+	defer h.end.mu.Unlock()
+	return !r.FillsPages && off == h.end.readTo
+}
+
 // endsEarly reports whether the end must move on after a short read. During an append, a size can have records that the log doesn't
 // count yet. A program that jumps has its position from elsewhere. And the cleaner may have removed the newest record of a key in
 // favor of one after the end.

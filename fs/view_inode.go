@@ -25,6 +25,9 @@ type viewNumber struct {
 
 // viewNumber returns the number of the view with a path.
 func (m *Mount) viewNumber(p source.Partition, k kind, name string) viewNumber {
+	if k > kindTopicRequest { // these kinds have no numbers, and the name tells the views apart
+		k = kindRange
+	}
 	// The numbering of the text tells the isolation levels apart. Without the false, all views would get new numbers.
 	return viewNumber{k, fingerprint.OfNames(p.Identity(), name, fmt.Sprint(false, m.store.SkipsCorrupt(), format.Version))}
 }

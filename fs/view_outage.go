@@ -8,15 +8,15 @@ import (
 
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
-	"klogfs/internal/schema"
 	"klogfs/internal/source"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
 
 // mayFailLater reports whether a stat must succeed although a registry is unavailable, so that only reading fails. The thread may be
 // expanding a wildcard, and would silently leave the file out.
 func (n *viewNode) mayFailLater(thread caller.ID, err error) bool {
-	if !errors.Is(err, schema.ErrUnavailable) {
+	if !errors.Is(err, format.ErrUnavailable) {
 		return false
 	}
 	program := thread.Program()
@@ -26,7 +26,7 @@ func (n *viewNode) mayFailLater(thread caller.ID, err error) bool {
 
 // isOutage reports whether an error only says that a cluster, a bucket or a registry doesn't answer now.
 func isOutage(err error) bool {
-	return errors.Is(err, source.ErrTimeout) || errors.Is(err, layout.ErrUnavailable) || errors.Is(err, schema.ErrUnavailable)
+	return errors.Is(err, source.ErrTimeout) || errors.Is(err, layout.ErrUnavailable) || errors.Is(err, format.ErrUnavailable)
 }
 
 // lastSize returns the size that an open view keeps during an outage. After a failed stat, tail -f would end with exit code 0.

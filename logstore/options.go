@@ -84,7 +84,7 @@ type Options struct {
 	// batch that needs more is treated as damaged. 0 means 256 MB.
 	DecodeBudget int64
 	// KeyMemory limits the memory for indexes of keys, in bytes. Larger indexes are in temporary files,
-	// in CacheDir if it is set. 0 means 64 MiB.
+	// in CacheDir if it is set. 0 means 96 MiB.
 	KeyMemory int64
 	// CacheDir is a directory for the text indexes of brokers' logs, so that the next start doesn't need to read
 	// all records again. It must be outside the log directories. If it is empty, nothing is kept.

@@ -21,7 +21,7 @@ type Partition struct {
 	*view.Views
 	*produce.Producer
 	*clean.Compactor
-	keys atomic.Pointer[keys.Index] // nil until keys are looked up
+	keys atomic.Pointer[keys.Follower] // nil until keys are looked up
 	// resident is nil until somebody asks for it.
 	resident atomic.Pointer[resident]
 

@@ -154,7 +154,7 @@ func newStore(opts Options) *Store {
 		opts.Clock = time.Now
 	}
 	if opts.KeyMemory == 0 {
-		opts.KeyMemory = 64 << 20
+		opts.KeyMemory = 96 << 20
 	}
 	given := maps.Clone(opts.Config)
 	opts.Config = given.InMilliseconds()

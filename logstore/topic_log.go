@@ -2,7 +2,6 @@ package logstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -145,21 +144,21 @@ func (t *TopicLog) Compacted() bool {
 }
 
 // keyIndex returns the index of a partition's keys. The first call starts to read the log.
-func (s *Store) keyIndex(p *Partition) *keys.Index {
-	if x := p.keys.Load(); x != nil {
-		return x
+func (s *Store) keyIndex(p *Partition) *keys.Follower {
+	if f := p.keys.Load(); f != nil {
+		return f
 	}
-	x := keys.New(p.Log, s.keyBudget)
-	if !p.keys.CompareAndSwap(nil, x) {
+	f := keys.NewFollower(p.Log, s.keyBudget, s.opts.SkipCorrupt)
+	if !p.keys.CompareAndSwap(nil, f) {
 		return p.keys.Load()
 	}
-	s.background.Go(x.Follow)
-	return x
+	s.background.Go(f.Follow)
+	return f
 }
 
 // keyIndexes returns the indexes of partitions. The first call starts to read their logs.
-func (s *Store) keyIndexes(parts []*Partition) keys.Topic {
-	all := make(keys.Topic, len(parts))
+func (s *Store) keyIndexes(parts []*Partition) keys.Stored {
+	all := make(keys.Stored, len(parts))
 	for i, p := range parts {
 		all[i] = s.keyIndex(p)
 	}
@@ -175,9 +174,15 @@ func (t *TopicLog) AwaitKeys(ctx context.Context) error {
 func (t *TopicLog) KeysStatus() *keys.Status { return t.s.keyIndexes(t.Partitions()).Status() }
 
 // Keys starts a list of all keys.
-func (t *TopicLog) Keys() *keys.List { return t.s.keyIndexes(t.Partitions()).List() }
+func (t *TopicLog) Keys() (*keys.List, error) {
+	parts := t.Partitions()
+	if len(parts) == 0 {
+		return nil, fmt.Errorf("%s: %w", t.name, layout.ErrDeleted)
+	}
+	return t.s.keyIndexes(parts).List()
+}
 
-// FindKey returns the newest record of a key. If several partitions have a value, the latest timestamp wins. It returns
+// FindKey returns the newest record of a key. If several partitions have the key, the latest timestamp wins. It returns
 // ErrNoRecord if the key has no records, or if the newest one is a tombstone.
 func (t *TopicLog) FindKey(key []byte) (*Partition, record.Location, error) {
 	parts := t.Partitions()
@@ -188,22 +193,22 @@ func (t *TopicLog) FindKey(key []byte) (*Partition, record.Location, error) {
 	return parts[i], l, err
 }
 
-// DeleteKey appends a tombstone for a key to each partition that has it. It returns ErrNoRecord if
-// there is none.
+// DeleteKey appends a tombstone for a key to each partition that has a value for it. It returns ErrNoRecord if there is none.
 func (t *TopicLog) DeleteKey(key []byte) error {
-	missing := fmt.Errorf("key %.100q of %s: %w", key, t.name, layout.ErrNoRecord)
+	missing := keys.NoKey(key, t.name)
 	for _, p := range t.Partitions() {
-		_, err := t.s.keyIndex(p).Find(key)
-		if errors.Is(err, layout.ErrNoRecord) {
-			continue
+		index := t.s.keyIndex(p)
+		if err := index.CatchUp(); err != nil {
+			return err
 		}
-		if err == nil {
+		hasValue, err := index.HasValue(key)
+		if err == nil && hasValue {
 			_, err = p.Append(format.ProducerRecord{Timestamp: -1, Key: key})
+			missing = nil
 		}
 		if err != nil {
 			return err
 		}
-		missing = nil
 	}
 	return missing
 }

@@ -49,7 +49,7 @@ func produceFlags() []cli.Flag {
 			boolFlag("quiet", "print no notes, only warnings and errors"),
 		},
 		group("Input",
-			formatFlag(),
+			inputFormatFlag(),
 			boolFlag("json", "read what klogfs cat --json prints, like --format jsonl"),
 			&cli.StringFlag{Name: "key-separator", Aliases: []string{"K"}, Usage: "split each line into key and value at the first `TEXT`"},
 			boolFlag("empty-as-null", "store an empty key or value as null", "Z"),

@@ -66,6 +66,9 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 	if s.Format, err = parseFormat(c); err != nil {
 		return s, err
 	}
+	if s.Format == format.Rows {
+		return s, usage("--format rows is only for reading, because it lacks the exact bytes: copy records with --format jsonl")
+	}
 	for _, header := range verbatimValues(c, "header") {
 		name, value, hasValue := strings.Cut(header, "=")
 		if name == "" || !utf8.ValidString(name) {

@@ -77,6 +77,11 @@ func readOptions(c *cli.Context) (logstore.Options, error) {
 }
 
 func formatFlag() cli.Flag {
+	return &cli.StringFlag{Name: "format", Value: "values", Usage: "`FORMAT`: what a line has: values, jsonl, tsv, decoded, or rows for queries"}
+}
+
+// inputFormatFlag is formatFlag for a command that produces.
+func inputFormatFlag() cli.Flag {
 	return &cli.StringFlag{Name: "format", Value: "values", Usage: "`FORMAT`: what a line has: values, jsonl, tsv or decoded"}
 }
 
@@ -96,7 +101,7 @@ func parseFormat(c *cli.Context) (format.Format, error) {
 			return f, nil
 		}
 	}
-	return 0, usage("--format %q is not one of values, jsonl, tsv, decoded", c.String("format"))
+	return 0, usage("--format %q is not one of values, jsonl, tsv, decoded, rows", c.String("format"))
 }
 
 // timeFlag returns the value of a flag in milliseconds since 1970. It warns about a time in the future.

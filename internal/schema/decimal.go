@@ -10,16 +10,18 @@ import (
 // maxDigits limits the digits of a decimal number, and its scale. Printing takes more than linear time.
 const maxDigits = 2000
 
-// Decimal writes a decimal number in a string, so that no program rounds it. unscaled is a big-endian integer in two's
-// complement, and scale is how many of its digits come after the point.
+// Decimal writes a decimal number with all its digits. unscaled is a big-endian integer in two's complement, and scale is how many
+// of its digits come after the point. A string gets no further fraction, because its digits give the scale when it is encoded again.
 func (w *Writer) Decimal(unscaled []byte, scale int) error {
 	if len(unscaled) > maxDigits/2 || scale > maxDigits || scale < -maxDigits {
 		return fmt.Errorf("a decimal number has more than %d digits", maxDigits)
 	}
 	var space [24]byte
 	digits := appendInteger(space[:0], unscaled)
-	w.Mark()
-	w.Raw(`"`)
+	if !w.ForRow {
+		w.Mark()
+		w.Raw(`"`)
+	}
 	if digits[0] == '-' {
 		w.Raw("-")
 		digits = digits[1:]
@@ -34,7 +36,12 @@ func (w *Writer) Decimal(unscaled []byte, scale int) error {
 	default:
 		w.B = append(append(w.B, digits...), strings.Repeat("0", -scale)...)
 	}
-	w.Raw(`"`)
+	switch {
+	case !w.ForRow:
+		w.Raw(`"`)
+	case scale <= 0:
+		w.Raw(".0")
+	}
 	return nil
 }
 

@@ -123,6 +123,6 @@ type File struct {
 	ForKeys *Schema `json:"key,omitempty"`
 	Owners
 	Error string `json:"error,omitzero"`
-	// Unavailable is set if the error matches ErrUnavailable.
+	// Unavailable is set if the error matches format.ErrUnavailable.
 	Unavailable bool `json:"unavailable,omitzero"`
 }

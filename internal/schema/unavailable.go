@@ -1,16 +1,13 @@
 package schema
 
-import "errors"
+import "klogfs/logstore/format"
 
-// ErrUnavailable matches an error that doesn't tell whether a schema exists, because its source has failed or refused to answer.
-var ErrUnavailable = errors.New("the source of schemas is unavailable")
-
-// Unavailable returns an error with the same text that also matches ErrUnavailable.
+// Unavailable returns an error with the same text that also matches format.ErrUnavailable.
 func Unavailable(err error) error { return unavailable{err} }
 
 type unavailable struct{ error }
 
-func (e unavailable) Unwrap() []error { return []error{e.error, ErrUnavailable} }
+func (e unavailable) Unwrap() []error { return []error{e.error, format.ErrUnavailable} }
 
 // A LookupError says why the schema for an ID is missing.
 type LookupError struct {

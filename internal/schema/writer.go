@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"bytes"
 	"encoding/base64"
 	"fmt"
 	"math"
@@ -39,6 +40,8 @@ type Writer struct {
 	Variant *Variant
 	// Debezium makes Debezium's types for dates, times and decimals look like those of Avro.
 	Debezium bool
+	// ForRow makes decimals numbers. Otherwise they are strings, so that no program rounds them.
+	ForRow bool
 	// Marks is nil, or gets the positions in B of the strings that stand for numbers or times.
 	Marks *Marks
 	// Doubt is set by a decoder if a valid payload seems to be of another schema. It follows the words "the value".
@@ -134,9 +137,10 @@ func (w *Writer) Int(v int64) {
 	}
 }
 
-// Float writes a number of 32 or 64 bits with the fewest digits that identify it. JSON has no numbers for NaN and the
-// infinities, so these are strings.
+// Float writes a number of 32 or 64 bits with the fewest digits that identify it, and with a fraction. JSON has no numbers for NaN
+// and the infinities, so these are strings.
 func (w *Writer) Float(v float64, bits int) {
+	var space [32]byte
 	switch abs := math.Abs(v); {
 	case math.IsNaN(v):
 		w.Mark()
@@ -148,8 +152,36 @@ func (w *Writer) Float(v float64, bits int) {
 		w.Mark()
 		w.Raw(`"-Infinity"`)
 	case abs != 0 && (abs < 1e-6 || abs >= 1e21):
-		w.B = strconv.AppendFloat(w.B, v, 'e', -1, bits)
+		w.Real(strconv.AppendFloat(space[:0], v, 'e', -1, bits))
+	case v == math.Trunc(v):
+		w.B = strconv.AppendFloat(w.B, v, 'f', -1, bits)
+		w.Raw(".0")
 	default:
 		w.B = strconv.AppendFloat(w.B, v, 'f', -1, bits)
 	}
+}
+
+// Real writes the text of a number, such as 7, +.5 or 1e21, as JSON with a fraction. Without one, DuckDB and Polars would take the
+// column for integers if its first values are whole, and round the others.
+func (w *Writer) Real(text []byte) {
+	if text[0] == '-' {
+		w.Raw("-")
+	}
+	digits := bytes.TrimLeft(text, "+-0")
+	var exponent []byte
+	if at := bytes.IndexAny(digits, "eE"); at >= 0 {
+		digits, exponent = digits[:at], digits[at:]
+	}
+	whole, fraction, _ := bytes.Cut(digits, []byte("."))
+	w.digitsOrZero(whole)
+	w.Raw(".")
+	w.digitsOrZero(fraction)
+	w.B = append(w.B, exponent...)
+}
+
+func (w *Writer) digitsOrZero(digits []byte) {
+	if len(digits) == 0 {
+		w.Raw("0")
+	}
+	w.B = append(w.B, digits...)
 }

@@ -21,6 +21,8 @@ type failures struct {
 	// left out any record that was looked at.
 	undecoded  failureCount
 	hasLeftOut bool
+	// rowless has the selected records that were skipped, because the format rows has no line for them.
+	rowless failureCount
 }
 
 type failureCount struct {
@@ -66,6 +68,7 @@ func (f *failureCount) String() string {
 func (f *failures) add(other failures) {
 	f.where.add(&other.where)
 	f.undecoded.add(&other.undecoded)
+	f.rowless.add(&other.rowless)
 	f.hasLeftOut = f.hasLeftOut || other.hasLeftOut
 }
 
@@ -115,6 +118,10 @@ func (s *Search) reportFailures(factor int64) {
 				s.warned = append(s.warned, warning)
 			}
 		}
+	}
+	if skipped := &s.failures.rowless; skipped.count > s.reportedRowless && skipped.count >= factor*s.reportedRowless {
+		s.reportedRowless = skipped.count
+		s.notify(fmt.Errorf("skipped %s", skipped))
 	}
 	f := &s.failures.where
 	if f.count == s.reportedFailures || f.count < factor*s.reportedFailures {

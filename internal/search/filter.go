@@ -77,7 +77,7 @@ func (m *decodingMatcher) matches(f *Filter, r *batch.Record) (bool, error) {
 	}
 	valueMatches, valueErr := m.matchesField(f.Value, r, r.Value, false)
 	switch {
-	case valueErr != nil && !errors.Is(keyErr, schema.ErrUnavailable):
+	case valueErr != nil && !errors.Is(keyErr, format.ErrUnavailable):
 		return false, fmt.Errorf("decode the value: %w", valueErr)
 	case keyErr != nil && (valueMatches || valueErr != nil):
 		return false, fmt.Errorf("decode the key: %w", keyErr)
@@ -94,7 +94,7 @@ func (m *decodingMatcher) matchesField(p *match.Pattern, r *batch.Record, raw []
 	if err == nil {
 		return len(m.text) > 0 && p.Match(matched(m.text, raw)), nil
 	}
-	if _, isMissing := errors.AsType[schema.LookupError](err); isMissing || errors.Is(err, schema.ErrUnavailable) {
+	if _, isMissing := errors.AsType[schema.LookupError](err); isMissing || errors.Is(err, format.ErrUnavailable) {
 		return false, err
 	}
 	return false, nil

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/schema"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
+	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
 
@@ -53,6 +54,8 @@ type job struct {
 	where    func(*batch.Record) bool
 	matcher  decodingMatcher
 	failures failures
+	// row is the line that canPrint has made last in this batch, or empty.
+	row []byte
 	// aborted is set if the job must not pass the record at the offset abortedAt, because it can't tell whether that is selected,
 	// or can't print it.
 	aborted   error
@@ -60,8 +63,8 @@ type job struct {
 
 	// The job of a walk has these in place of lines.
 	stepResult
-	keys    []keyRecord
-	keyless int64
+	keys             []keyRecord
+	keyless, visited int64
 }
 
 // A run is one or more records that are printed without others between them, because none is later than the first.
@@ -113,7 +116,7 @@ func (j *job) scan(ctx context.Context, part source.Part) {
 	j.text = j.s.memory.newText(part.Bytes)
 	list := runLists.Get().(*[]run)
 	j.runs = (*list)[:0]
-	if j.s.latest != nil && j.s.opts.Since == math.MinInt64 { // with Since, the source leaves out batches
+	if j.s.latest != nil {
 		j.scanLatest(ctx, part)
 	} else {
 		j.eachBatch(ctx, part, (*job).scanBatch)
@@ -130,7 +133,7 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
 	j.matcher.decoder = &j.s.decoder
-	defer func() { j.matcher.text = nil }() // the job may wait long for its turn
+	defer func() { j.matcher.text, j.row = nil, nil }() // the job may wait long for its turn
 	if j.s.opts.Filter.Where != nil {
 		matcher := j.s.opts.Filter.Where.Matcher(&j.s.decoder)
 		defer matcher.Release()
@@ -162,7 +165,7 @@ func (j *job) newWhere(ctx context.Context, matcher *where.Matcher) func(*batch.
 		case err == nil:
 		case ctx.Err() != nil:
 			j.aborted, j.abortedAt = ctx.Err(), r.Offset
-		case errors.Is(err, schema.ErrUnavailable):
+		case errors.Is(err, format.ErrUnavailable):
 			j.abortAt(r, err)
 		case errors.Is(err, where.ErrEndless):
 			j.aborted, j.abortedAt = err, r.Offset
@@ -193,7 +196,7 @@ func (j *job) placeOf(r *batch.Record) failure {
 func (j *job) abortAt(r *batch.Record, cause error) {
 	j.aborted = fmt.Errorf("%s can't be searched from offset %d on: %s", j.s.TopicPartition, r.Offset, cause.Error())
 	j.abortedAt = r.Offset
-	if errors.Is(cause, schema.ErrUnavailable) {
+	if errors.Is(cause, format.ErrUnavailable) {
 		j.aborted = schema.Unavailable(j.aborted)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync/atomic"
+	"math"
+	"slices"
 
 	"github.com/dchest/siphash"
 
@@ -14,6 +15,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
 
@@ -25,49 +27,143 @@ type keyWalk struct {
 	secret [2]uint64
 	// partitions is how many the topic has.
 	partitions int
-	keyless    *atomic.Int64
+	// next is the offset up to which it has read. hasGap is set if some offsets of its last run had no record.
+	next   int64
+	hasGap bool
+	// isAtHorizon is set if it has come to a record at which the partition ends.
+	isAtHorizon bool
+	// keyless counts the selected records without a key.
+	keyless int64
 	// notes says what was skipped. err has ended the span early.
 	notes []error
 	err   error
 }
 
-// keepLatest finds the newest record of each key, and lets the search see only these.
+// A keySearch finds the newest record of each key.
+type keySearch struct {
+	*Search
+	spans []span
+	// partitions tells how many each topic has. memory is for the keys, in bytes.
+	partitions map[string]int
+	memory     int64
+	// newEnds returns the end that the log of each span has now.
+	newEnds func(context.Context) ([]int64, error)
+}
+
+// keepLatest lets the search see only the newest record of each key.
 func (s *Search) keepLatest(ctx context.Context, spans []span) error {
-	table := newKeyTable(s.opts.Memory / 4)
-	defer table.spill.close()
-	var keyless atomic.Int64
-	walks, counts := make([]keyWalk, len(spans)), s.watcher.counts()
-	var secret [2]uint64
+	k := keySearch{Search: s, spans: spans, partitions: s.watcher.counts(), memory: s.opts.Memory / 4}
+	k.newEnds = func(ctx context.Context) ([]int64, error) { return s.endsOf(ctx, spans) }
+	if err := k.find(ctx); err != nil {
+		return err
+	}
 	for i := range spans {
 		r := &spans[i]
-		if i == 0 || r.Topic != spans[i-1].Topic {
-			secret = newSecret()
-		}
-		walks[i] = keyWalk{span: r, index: uint32(i), secret: secret, partitions: counts[r.Topic], keyless: &keyless}
-		r.latest = newOffsetSet()
+		r.at.next = max(r.at.next, r.latest.first)
+		r.End = min(r.End, r.latest.end)
 	}
-	if err := s.inParallel(ctx, len(walks), func(ctx context.Context, i int) error { return walks[i].run(ctx, s, table) }); err != nil {
+	return nil
+}
+
+// endsOf looks at the logs of some spans again.
+func (s *Search) endsOf(ctx context.Context, spans []span) ([]int64, error) {
+	parts, err := s.awaitPartitions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now := map[source.Reader]source.State{}
+	for _, p := range parts {
+		now[p.Reader] = s.opts.Offsets.limit(p)
+	}
+	ends := make([]int64, len(spans))
+	for i, r := range spans {
+		p, isThere := now[r.Reader]
+		switch {
+		case r.Err != nil: // it was reported
+			ends[i] = r.End
+		case !isThere || p.Truncation != r.Truncation:
+			return nil, fmt.Errorf("%s was replaced or truncated during the search: run it again", r.TopicPartition)
+		case p.Err != nil:
+			return nil, p.Err
+		default:
+			ends[i] = p.End
+		}
+	}
+	return ends, nil
+}
+
+// find sets the field latest of the spans. It may raise their ends.
+func (k *keySearch) find(ctx context.Context) error {
+	table := newKeyTable(k.memory)
+	defer table.spill.close()
+	walks := k.newWalks()
+	if err := k.walkAll(ctx, walks, table); err != nil {
 		return err
 	}
 	for _, w := range walks {
-		if s.reportSkipped(w.at, w.notes); w.err != nil {
-			if err := s.fail(ctx, w.at, w.err); err != nil {
-				return err
-			}
+		k.reportSkipped(w.at, w.notes)
+		k.keyless += w.keyless
+		if w.err == nil || errors.Is(w.err, partition.ErrEndFell) { // the state ends at that transaction
+			continue
+		}
+		if err := k.fail(ctx, w.at, w.err); err != nil {
+			return err
 		}
 	}
-	s.keyless = keyless.Load()
-	splits := &splitKeys{spans: spans, kinds: map[splitKind]*split{}}
-	if err := table.each(ctx, splits, func(span uint32, offset int64) { spans[span].latest.add(offset) }); err != nil {
+	splits := &splitKeys{spans: k.spans, kinds: map[splitKind]*split{}}
+	err := table.each(ctx, splits, func(r keyRecord) {
+		if r.timestamp >= k.opts.Since {
+			k.spans[r.span].latest.add(r.offset)
+		}
+	})
+	if err != nil {
 		return err
 	}
-	s.splitWarnings = splits.warnings(ctx, s)
-	for i := range spans {
-		r := &spans[i]
+	k.splitWarnings = splits.warnings(ctx, k.Search)
+	for _, r := range k.spans {
 		r.latest.sort()
-		r.at.next, r.End = max(r.at.next, r.latest.first), min(r.End, r.latest.end)
 	}
 	return nil
+}
+
+func (k *keySearch) newWalks() []keyWalk {
+	walks := make([]keyWalk, len(k.spans))
+	var secret [2]uint64
+	for i := range k.spans {
+		r := &k.spans[i]
+		if i == 0 || r.Topic != k.spans[i-1].Topic {
+			secret = newSecret()
+		}
+		walks[i] = keyWalk{span: r, index: uint32(i), secret: secret, partitions: k.partitions[r.Topic], next: unknown}
+		r.latest = newOffsetSet()
+	}
+	return walks
+}
+
+// walkAll reads the keys. At a gap, the cleaner may just have removed the only record of a key in favor of one after the end. So the
+// walks then go on to the new ends, for as long as they gain on the producers.
+func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTable) error {
+	for before := int64(math.MaxInt64); ; {
+		err := k.inParallel(ctx, len(walks), func(ctx context.Context, i int) error { return walks[i].run(ctx, k.Search, table) })
+		if err != nil || before == 0 || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
+			return err
+		}
+		ends, err := k.newEnds(ctx)
+		if err != nil {
+			return err
+		}
+		var added int64
+		for i, w := range walks {
+			if w.err == nil && !w.isAtHorizon && ends[i] > w.End {
+				added += ends[i] - w.End
+				w.End = ends[i]
+			}
+		}
+		if added > before/2 {
+			added = 0 // one last time
+		}
+		before = added
+	}
 }
 
 func newSecret() [2]uint64 {
@@ -76,20 +172,28 @@ func newSecret() [2]uint64 {
 	return [2]uint64{binary.LittleEndian.Uint64(b[:]), binary.LittleEndian.Uint64(b[8:])}
 }
 
-// run reads the whole log, because a record before the selected ones can hide the same key in another partition. It returns an
-// error if the search must end.
+// run reads up to the end of the span. It begins at the log start, because a record before the selected ones can hide the same key in
+// another partition. It returns an error if the search must end.
 func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal error) {
-	from := w.at.next
-	if w.partitions > 1 {
-		from, w.err = w.LogStartOffset(ctx)
+	w.hasGap = false
+	if w.next == unknown && w.err == nil {
+		w.next = w.at.next
+		if w.partitions > 1 {
+			w.next, w.err = w.LogStartOffset(ctx)
+		}
 	}
-	if w.err == nil {
-		s.progress.total.Add(max(w.End-from, 0))
-		s.walk(ctx, walk{span: *w.span, from: from, to: w.End, size: firstPart, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
-			w.notes, w.err, fatal = append(w.notes, j.notes...), j.err, table.put(j.keys)
-			w.keyless.Add(j.keyless)
+	if w.err == nil && w.next < w.End {
+		s.progress.total.Add(w.End - w.next)
+		s.walk(ctx, walk{span: *w.span, from: w.next, to: w.End, size: firstPart, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
+			fatal = table.put(j.keys)
+			w.notes = append(w.notes, j.notes...)
+			w.err = j.err
+			w.keyless += j.keyless
+			w.hasGap = w.hasGap || j.visited < j.only.To-j.only.From
+			w.isAtHorizon = j.isLast
 			return fatal == nil && j.err == nil && !j.isLast
 		})
+		w.next = w.End
 	}
 	if errors.Is(w.err, layout.ErrUnavailable) {
 		return w.err // each of the others would wait as long
@@ -103,6 +207,9 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 		j.findHorizon(recs)
 	}
 	for r := new(batch.Record); recs.Next(r); {
+		if r.Offset >= j.only.From && r.Offset < j.only.To {
+			j.visited++
+		}
 		switch {
 		case !j.only.Includes(r):
 		case r.Key != nil && j.s.excludesKey(r):
@@ -130,8 +237,10 @@ func (s *stream) excludesKey(r *batch.Record) bool {
 	return !isEncoded
 }
 
-// scanLatest scans a part, and notes if records that were the newest of their keys are gone. The cleaner removes one if its
-// key gets another record after the search has begun.
+// ErrCompacted is returned if a record that was the newest of its key is gone. The cleaner removes one if its key gets another record.
+var ErrCompacted = errors.New("read the topic again")
+
+// scanLatest scans a part, and ends with ErrCompacted if it lacks a record.
 func (j *job) scanLatest(ctx context.Context, part source.Part) {
 	from, to, seen := max(j.only.From, part.LogStart), j.only.From, 0
 	j.eachBatch(ctx, part, func(j *job, recs *batch.Records) error {
@@ -147,18 +256,16 @@ func (j *job) scanLatest(ctx context.Context, part source.Part) {
 	if j.err == nil && !j.stopped {
 		to = j.only.To
 	}
-	if gone := j.s.latest.countBetween(from, to) - seen; gone > 0 {
-		lacking := usertext.Count(gone, "record", "records")
-		j.notes = append(j.notes, fmt.Errorf("%s: --latest lacks %s that compaction has removed meanwhile: run it again", j.s.TopicPartition, lacking))
+	if gone := j.s.latest.countBetween(from, to) - seen; gone > 0 && j.err == nil {
+		lacking := usertext.Count(gone, "key", "keys")
+		j.err = fmt.Errorf("%s lacks the newest record of %s, because compaction has removed it meanwhile: %w", j.s.TopicPartition, lacking, ErrCompacted)
 	}
 }
 
-// reportLatest reports what Options.Latest has left out.
-func (s *Search) reportLatest() {
-	for _, warning := range s.splitWarnings {
-		s.notify(warning)
+// latestWarnings tell what Options.Latest has left out.
+func (s *Search) latestWarnings() []error {
+	if s.keyless == 0 {
+		return s.splitWarnings
 	}
-	if s.keyless > 0 {
-		s.notify(fmt.Errorf("--latest left out %s without a key", usertext.Count(s.keyless, "record", "records")))
-	}
+	return append(s.splitWarnings, fmt.Errorf("--latest left out %s without a key", usertext.Count(s.keyless, "record", "records")))
 }

@@ -109,7 +109,7 @@ func (b *keyBucket) load(newest map[keyPlace]version, block []byte) error {
 
 // each calls a function with the newest record of each key, unless that is a tombstone. It adds the keys with a value
 // in another partition to splits.
-func (t *keyTable) each(ctx context.Context, splits *splitKeys, f func(span uint32, offset int64)) error {
+func (t *keyTable) each(ctx context.Context, splits *splitKeys, f func(keyRecord)) error {
 	block, newest, winners := make([]byte, blockSize), map[keyPlace]version{}, map[keyPlace]keyRecord{}
 	for i := 0; i < len(t.buckets) && ctx.Err() == nil; i++ {
 		if err := t.buckets[i].load(newest, block); err != nil {
@@ -123,7 +123,7 @@ func (t *keyTable) each(ctx context.Context, splits *splitKeys, f func(span uint
 		}
 		for _, r := range winners {
 			if r.isLive {
-				f(r.span, r.offset)
+				f(r)
 			}
 		}
 		if len(newest) > len(winners) {

@@ -8,7 +8,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/recycle"
-	"klogfs/internal/schema"
 	"klogfs/internal/search/match"
 	"klogfs/logstore/format"
 )
@@ -23,7 +22,7 @@ type candidates struct {
 	// printer is set if the records are printed, and their lines may need schemas.
 	printer *Printer
 	// latest may be nil.
-	latest *offsetSet
+	latest *OffsetSet
 }
 
 func (j *job) candidates(recs *batch.Records) candidates {
@@ -46,8 +45,11 @@ func (c *candidates) next(r *batch.Record) bool {
 			j.failures.hasLeftOut = true
 			continue
 		}
-		if j.where == nil || j.where(r) {
-			return c.printer == nil || j.canPrint(c.printer, r)
+		if j.where != nil && !j.where(r) {
+			continue
+		}
+		if c.printer == nil || j.canPrint(c.printer, r) {
+			return true
 		}
 	}
 	return false
@@ -59,7 +61,7 @@ func (j *job) selectsDecoded(r *batch.Record) bool {
 	matches, err := j.matcher.matches(filter, r)
 	switch {
 	case err == nil:
-	case errors.Is(err, schema.ErrUnavailable):
+	case errors.Is(err, format.ErrUnavailable):
 		j.abortAt(r, err)
 		return false
 	case j.s.tracker() != nil:
@@ -73,11 +75,46 @@ func (j *job) selectsDecoded(r *batch.Record) bool {
 
 // canPrint ends the partition at a record whose line needs a schema that is unavailable.
 func (j *job) canPrint(p *Printer, r *batch.Record) bool {
+	if j.s.format.Format == format.Rows {
+		return j.makeRow(r)
+	}
 	err := p.checkSchemas(&j.s.format, r)
 	if err != nil {
 		j.abortAt(r, err)
 	}
 	return err == nil
+}
+
+// makeRow sets the job's row. If a record has none, it skips the record, or ends the partition there.
+func (j *job) makeRow(r *batch.Record) bool {
+	var err error
+	j.row, err = j.s.format.AppendRow(j.row[:0], r)
+	switch {
+	case err == nil:
+	case errors.Is(err, format.ErrUnavailable):
+		j.abortAt(r, err)
+	case j.s.opts.SkipCorrupt:
+		j.failures.rowless.note(j.placeOf(r), err)
+	default:
+		j.abortAt(r, fmt.Errorf("%w; %s", err, format.UndecodedAdvice))
+	}
+	return err == nil
+}
+
+// appendLine appends the line of the record that candidates has found last.
+func (j *job) appendLine(dst []byte, h *batch.Header, r *batch.Record) []byte {
+	printer := j.s.opts.Printer
+	if len(j.row) > 0 && printer.isPlain() { // decoding takes most of the time
+		return append(dst, j.row...)
+	}
+	return printer.appendRecord(dst, &j.s.format, h, r)
+}
+
+// mayLackLine reports whether canPrint must look at the records of a batch. The text of a Merger keeps the reason in place of a row.
+func (j *job) mayLackLine(recs *batch.Records) bool {
+	f := &j.s.format
+	canFail := f.Format == format.Decoded || f.Format == format.Rows && j.s.put == nil
+	return canFail && f.MayBeEncoded(recs, true, true)
 }
 
 // scanBatch adds the selected records of a batch, until the memory is used up.
@@ -90,7 +127,8 @@ func (j *job) scanBatch(recs *batch.Records) (err error) {
 		return nil
 	}
 	c := j.candidates(recs)
-	if j.s.format.Format == format.Decoded && j.s.format.MayBeEncoded(recs, true, true) {
+	j.row = j.row[:0]
+	if j.mayLackLine(recs) {
 		c.printer = j.s.opts.Printer
 	}
 	for r := new(batch.Record); c.next(r); {
@@ -225,7 +263,8 @@ func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
 		}
 		j.text = slices.Grow(j.text, size+largeRecord) // formatting needs some room beyond the line
 	}
-	if j.text = printer.appendRecord(j.text, &j.s.format, h, r); j.mayAddLine(0) {
+	j.text = j.appendLine(j.text, h, r)
+	if j.mayAddLine(0) {
 		return true
 	}
 	j.text = j.text[:start]

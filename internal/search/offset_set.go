@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// An offsetSet needs about two bytes for each of its offsets, or one bit for each offset in their range if that is less. A
+// An OffsetSet needs about two bytes for each of its offsets, or one bit for each offset in their range if that is less. A
 // compacted log can have billions of offsets and few records.
-type offsetSet struct {
+type OffsetSet struct {
 	pages map[int64]*offsetPage
 	// All offsets are from first up to end.
 	first, end int64
@@ -21,11 +21,11 @@ type offsetPage struct {
 	bits *[pageOffsets / 8]byte
 }
 
-func newOffsetSet() *offsetSet {
-	return &offsetSet{pages: map[int64]*offsetPage{}, first: math.MaxInt64}
+func newOffsetSet() *OffsetSet {
+	return &OffsetSet{pages: map[int64]*offsetPage{}, first: math.MaxInt64}
 }
 
-func (s *offsetSet) add(offset int64) {
+func (s *OffsetSet) add(offset int64) {
 	s.first, s.end = min(s.first, offset), max(s.end, offset+1)
 	p := s.pages[offset/pageOffsets]
 	if p == nil {
@@ -43,17 +43,33 @@ func (s *offsetSet) add(offset int64) {
 	}
 }
 
+// Bounds returns the first offset, and the one after the last. Both are 0 if there is none.
+func (s *OffsetSet) Bounds() (first, end int64) { return min(s.first, s.end), s.end }
+
+// Memory returns about how many bytes the set takes.
+func (s *OffsetSet) Memory() int64 {
+	const overhead = 64
+	bytes := overhead
+	for _, p := range s.pages {
+		bytes += overhead + 2*cap(p.list)
+		if p.bits != nil {
+			bytes += len(p.bits)
+		}
+	}
+	return int64(bytes)
+}
+
 func (p *offsetPage) set(n uint16) { p.bits[n/8] |= 1 << (n % 8) }
 
 // sort must be called between add and has.
-func (s *offsetSet) sort() {
+func (s *OffsetSet) sort() {
 	for _, p := range s.pages {
 		slices.Sort(p.list)
 	}
 }
 
 // has is safe for concurrent use.
-func (s *offsetSet) has(offset int64) bool {
+func (s *OffsetSet) has(offset int64) bool {
 	p, n := s.pages[offset/pageOffsets], uint16(offset)
 	switch {
 	case p == nil:
@@ -66,7 +82,7 @@ func (s *offsetSet) has(offset int64) bool {
 }
 
 // countBetween returns how many offsets are from one up to another. It is safe for concurrent use.
-func (s *offsetSet) countBetween(from, to int64) (n int) {
+func (s *OffsetSet) countBetween(from, to int64) (n int) {
 	for start := from - from%pageOffsets; start < to; start += pageOffsets {
 		p, low, high := s.pages[start/pageOffsets], max(from-start, 0), min(to-start, pageOffsets)
 		switch {

@@ -49,7 +49,7 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 	var last int64
 	for more, lines := true, int64(0); more; lines++ {
 		start := len(buf)
-		buf = j.s.opts.Printer.appendRecord(append(buf, make([]byte, lineHeaderSize)...), &j.s.format, h, r)
+		buf = j.appendLine(append(buf, make([]byte, lineHeaderSize)...), h, r)
 		last = r.Offset
 		line := lineHeader{r.Offset, r.Timestamp, len(buf) - start - lineHeaderSize}
 		if line.put(buf[start:]); lines == 0 {

@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +14,6 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/naming"
-	"klogfs/internal/schema"
 	"klogfs/internal/search/match"
 	"klogfs/logstore/format"
 )
@@ -61,8 +61,11 @@ const (
 
 // printsValues reports whether a line is nothing but the value of its record.
 func (p *Printer) printsValues(f *format.Formatter) bool {
-	return f.Format == format.Values && p.Template == nil && !p.Prefix && !p.Color && !p.Escape
+	return f.Format == format.Values && p.isPlain()
 }
+
+// isPlain reports whether the lines are those of the format.
+func (p *Printer) isPlain() bool { return p.Template == nil && !p.Prefix && !p.Color && !p.Escape }
 
 // size returns about how many bytes appendRecord appends for a large record.
 func (p *Printer) size(f *format.Formatter, h *batch.Header, r *batch.Record) int {
@@ -75,7 +78,7 @@ func (p *Printer) size(f *format.Formatter, h *batch.Header, r *batch.Record) in
 // checkSchemas returns an error if the text of a record needs a schema whose source can't be reached.
 func (p *Printer) checkSchemas(f *format.Formatter, r *batch.Record) error {
 	if p.Template != nil && p.Template.hasAny("kK") {
-		if _, err := f.AppendDecoded(nil, r, true); errors.Is(err, schema.ErrUnavailable) {
+		if _, err := f.AppendDecoded(nil, r, true); errors.Is(err, format.ErrUnavailable) {
 			return fmt.Errorf("decode the key: %w", err)
 		}
 	}
@@ -107,6 +110,8 @@ func (p *Printer) appendForPeople(dst []byte, f *format.Formatter, h *batch.Head
 	marked := p.Color && (p.Key != nil || p.Value != nil) && !hasMarks(text)
 	switch {
 	case !marked:
+	case f.Format == format.Rows: // marks would turn its objects into strings
+		text = append(mark(f, text[:len(text)-1], cmp.Or(p.Value, p.Key)), '\n')
 	case f.Format == format.Decoded:
 		text = append(mark(f, text[:len(text)-1], p.Value), '\n')
 	case f.Format != format.JSONL || !f.Encoded(r): // marks would keep it from being decoded

@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 
 	"klogfs/internal/source"
@@ -15,6 +16,8 @@ type Range struct {
 	Log      source.Reader
 	Format   format.Formatter
 	From, To int64
+	// Only, unless it is nil, has the only offsets that are selected. It is a result of Merger.Latest.
+	Only *OffsetSet
 }
 
 // A Merger prints ranges of logs in the same order as a Search. The order depends only on the records that are left, so a merge
@@ -35,23 +38,60 @@ type Merger struct {
 // Merge calls put with the next lines of the range with an index. They end its records below the offset next, may be empty, and are
 // valid only during the call. Merge ends at the first error of a log or of put. The ranges must be sorted by partition.
 func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, lines []byte, next int64) error) error {
-	opts := Options{Since: m.Times.Since, Until: m.Times.Before, Printer: &Printer{}, SkipCorrupt: m.Info.SkipCorrupt, Report: m.Report}
-	s := newSearch(m.Info, opts, m.Budget)
-	s.out = newOutput(io.Discard)
-	s.isStrict = true
+	s := m.newSearch()
 	s.beginsSmall = true
 	s.wanted.Store(m.Wanted)
 	s.longestRun = cmp.Or(m.LongestRun, s.longestRun)
-	s.times.IsStable = m.Times.IsStable
 	var spans []span
 	var indexes []int
 	for i, r := range ranges {
 		if r.From < r.To {
-			log := source.State{Reader: r.Log, TopicPartition: r.Format.TopicPartition, End: r.To}
-			spans = append(spans, span{State: log, at: &position{next: r.From}, format: r.Format})
+			spans = append(spans, r.span())
 			indexes = append(indexes, i)
 		}
 	}
 	s.put = func(span int, lines []byte, next int64) error { return put(indexes[span], lines, next) }
 	return s.print(ctx, spans)
+}
+
+func (m *Merger) newSearch() *Search {
+	opts := Options{Since: m.Times.Since, Until: m.Times.Before, Printer: &Printer{}, SkipCorrupt: m.Info.SkipCorrupt, Report: m.Report}
+	s := newSearch(m.Info, opts, m.Budget)
+	s.out = newOutput(io.Discard)
+	s.isStrict = true
+	s.times.IsStable = m.Times.IsStable
+	return s
+}
+
+func (r Range) span() span {
+	log := source.State{Reader: r.Log, TopicPartition: r.Format.TopicPartition, End: r.To}
+	return span{State: log, at: &position{next: r.From}, format: r.Format, latest: r.Only}
+}
+
+// Latest has what Options.Latest selects in some ranges.
+type Latest struct {
+	// Offsets has those of each range, and Ends tells up to where it was read.
+	Offsets []*OffsetSet
+	Ends    []int64
+	// Warning says what was left out, or is nil.
+	Warning error
+}
+
+// Latest finds the newest record of each key in all partitions of a topic, with some bytes of memory. It may go on beyond the ranges,
+// up to the ends that newEnds returns.
+func (m *Merger) Latest(ctx context.Context, ranges []Range, memory int64, newEnds func(context.Context) ([]int64, error)) (Latest, error) {
+	k := keySearch{Search: m.newSearch(), partitions: map[string]int{}, memory: memory, newEnds: newEnds}
+	for _, r := range ranges {
+		k.spans = append(k.spans, r.span())
+		k.partitions[r.Format.Topic]++
+	}
+	if err := k.find(ctx); err != nil {
+		return Latest{}, err
+	}
+	found := Latest{Warning: errors.Join(k.latestWarnings()...)}
+	for _, r := range k.spans {
+		found.Offsets = append(found.Offsets, r.latest)
+		found.Ends = append(found.Ends, r.End)
+	}
+	return found, nil
 }

@@ -61,7 +61,7 @@ type span struct {
 	// decoder has them for the filter, even if the format needs none.
 	decoder format.Formatter
 	// latest, if not nil, has the only offsets that can be selected.
-	latest *offsetSet
+	latest *OffsetSet
 }
 
 // round searches the partitions from their positions up to their ends.
@@ -154,7 +154,7 @@ func (s *Search) positionOf(p source.State) *position {
 	key := positionKey{p.TopicPartition, p.TopicID}
 	at := s.positions[key]
 	if at == nil {
-		at = &position{next: unknown, begun: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas)}
+		at = &position{next: unknown, begun: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas, s.opts.SkipCorrupt)}
 		s.positions[key] = at
 		at.from = s.opts.Offsets.first()
 		if s.isFirstRound {

@@ -123,9 +123,9 @@ type Search struct {
 	// splitWarnings are about the keys that Latest has found in several partitions.
 	splitWarnings []error
 	// These count the records that Filter.Where and Latest had to leave out.
-	failures                  failures
-	reportedFailures, keyless int64
-	warned                    []error
+	failures                                   failures
+	reportedFailures, reportedRowless, keyless int64
+	warned                                     []error
 }
 
 // New returns a search that prints to out.
@@ -156,7 +156,9 @@ func newSearch(info source.Info, opts Options, budget *Budget) *Search {
 func (s *Search) Run(ctx context.Context) (found int64, err error) {
 	err = s.run(ctx)
 	s.reportOutcome()
-	s.reportLatest()
+	for _, warning := range s.latestWarnings() {
+		s.notify(warning)
+	}
 	err = cmp.Or(s.out.flush(), err)
 	if err == nil && (s.incomplete || s.hasMissed && !s.opts.Follow) {
 		err = ErrIncomplete

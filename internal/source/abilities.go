@@ -88,14 +88,17 @@ type RawStore interface {
 // KeyedTopic is a TopicLog that finds the newest record of each key.
 type KeyedTopic interface {
 	TopicLog
-	Compacted() bool
-	// AwaitKeys returns when the other methods can be called.
+	// Compacted tells whether the topic was compacted at the last look. AwaitPolicy looks again, if that takes a cluster.
+	Compacted() (is, isKnown bool)
+	AwaitPolicy(ctx context.Context)
+	// AwaitKeys returns when the methods below can be called.
 	AwaitKeys(ctx context.Context) error
-	// KeysStatus starts to read the keys, and returns the progress.
+	// KeysStatus returns the progress of reading the keys. On a disk, it starts that. A cluster has none before the first lookup.
 	KeysStatus() *keys.Status
-	Keys() *keys.List
-	FindKey(key []byte) (Partition, Record, error)
-	DeleteKey(key []byte) error
+	// These see all that was committed before the call. Without a value for the key, they return layout.ErrNoRecord.
+	Keys(ctx context.Context) (*keys.List, error)
+	FindKey(ctx context.Context, key []byte) (Partition, Record, error)
+	DeleteKey(ctx context.Context, key []byte) error
 }
 
 // PreparedTarget is a Target that must learn its configuration from a cluster before each write.

@@ -69,7 +69,8 @@ func appendInternal(dst []byte, topic string, r *batch.Record, isKey bool) []byt
 }
 
 // CheckSchemas returns an error if a selected record of a batch has no line now, because the source of its schema can't be reached.
-// Only the format Decoded fails so, because the others have the record's bytes. Call it before the batch is formatted or measured.
+// Only the format Decoded fails so: Rows has the reason in its text, and the others have the record's bytes. Call it before the batch
+// is formatted or measured.
 func (f *Formatter) CheckSchemas(recs *batch.Records, selects func(*batch.Record) bool) error {
 	if !f.needsSchemas() || !f.Schemas.MayHaveID(recs, false, true) {
 		return nil

@@ -103,20 +103,28 @@ func decodedValueSize(d *Decoding, r *batch.Record) int {
 func (w *textWriter) writeDocument(decoded, raw []byte) {
 	if len(decoded) > 0 {
 		w.writeBytes(decoded)
-		return
-	}
-	switch valid, spaced := checkJSON(raw); {
-	case valid && !spaced:
-		w.writeBytes(raw)
-	case valid:
-		for raw = bytes.TrimSpace(raw); len(raw) > 0 && !w.stopped; w.flushPiece() {
-			start, n := len(w.b), min(len(raw), pieceSize)
-			w.b, raw = append(w.b, raw[:n]...), raw[n:]
-			joinLines(w.b[start:])
-		}
-	default:
+	} else if !w.writeIfJSON(raw) {
 		w.jsonBytes(raw)
 	}
+}
+
+// writeIfJSON writes JSON as one line. It reports whether raw is JSON.
+func (w *textWriter) writeIfJSON(raw []byte) bool {
+	valid, spaced := checkJSON(raw)
+	if !valid {
+		return false
+	}
+	if !spaced {
+		w.writeBytes(raw)
+		return true
+	}
+	for raw = bytes.TrimSpace(raw); len(raw) > 0 && !w.stopped; w.flushPiece() {
+		start, n := len(w.b), min(len(raw), pieceSize)
+		w.b = append(w.b, raw[:n]...)
+		raw = raw[n:]
+		joinLines(w.b[start:])
+	}
+	return true
 }
 
 func documentSize(decoded, raw []byte) int {

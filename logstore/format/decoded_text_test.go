@@ -32,7 +32,17 @@ func (fakeSchemas) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
 	return appendFake(dst, r.Value)
 }
 
+func (fakeSchemas) AppendColumn(dst []byte, r *batch.Record, isKey bool) ([]byte, error) {
+	if isKey {
+		return appendFake(dst, r.Key)
+	}
+	return appendFake(dst, r.Value)
+}
+
 func appendFake(dst, b []byte) ([]byte, error) {
+	if string(b) == "\x00?" {
+		return dst, ErrUnavailable
+	}
 	if message, ok := bytes.CutPrefix(b, []byte("\x00!")); ok {
 		return dst, errors.New(string(message))
 	}
@@ -55,7 +65,8 @@ func checkLine(t rapid.TB, f Formatter, h *batch.Header, r *batch.Record) []byte
 	if !bytes.Equal(pieces, line) || f.Size(h, r) != int64(len(line)) {
 		t.Fatalf("%s: pieces of %d bytes and size %d for the %d bytes %.200q", f.Format, len(pieces), f.Size(h, r), len(line), line)
 	}
-	if !f.Format.Decodes() || !utf8.ValidString(f.Topic) {
+	_, undecoded := f.Format.CutAtUndecoded(line)
+	if !f.Format.Decodes() || undecoded != nil || len(line) == 0 || !utf8.ValidString(f.Topic) {
 		return line
 	}
 	if !json.Valid(line) || !utf8.Valid(line) || bytes.IndexAny(line, "\r\n") != len(line)-1 {
@@ -115,7 +126,7 @@ func TestDecodedFields(t *testing.T) {
 		{[]byte(nested(101)), `"` + nested(101) + `"`}, // else jq would stop at this line
 		{[]byte(nested(10_000)), `"` + nested(10_000) + `"`},
 	}, fieldKinds...)
-	f := Formatter{Decoded, naming.TopicPartition{Topic: "t"}, fakeSchemas{}}
+	f := Formatter{Format: Decoded, TopicPartition: naming.TopicPartition{Topic: "t"}, Schemas: fakeSchemas{}}
 	for i, key := range kinds {
 		for j, value := range kinds {
 			if len(key.data)+len(value.data) > pieceSize && i != 8 && j != 8 { // the large ones only with one that is decoded
@@ -163,7 +174,7 @@ func (copyingSchemas) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
 
 // TestDecodedInPlace checks values that are decoded into the buffer from which they are emitted in pieces.
 func TestDecodedInPlace(t *testing.T) {
-	f := Formatter{Decoded, naming.TopicPartition{Topic: "t"}, copyingSchemas{}}
+	f := Formatter{Format: Decoded, TopicPartition: naming.TopicPartition{Topic: "t"}, Schemas: copyingSchemas{}}
 	for _, size := range []int{pieceSize, pieceSize + 1, 2*pieceSize - 1, 2 * pieceSize, 2*pieceSize + 1} {
 		value := strings.Repeat("1234567", size)[:size]
 		h, r := decoded(t, ProducerRecord{Key: []byte("\x00key"), Value: []byte(value)})
@@ -176,7 +187,7 @@ func TestDecodedInPlace(t *testing.T) {
 // TestDecodedInternalTopics checks that the records of Kafka's own topics never use schemas, although they begin with zero.
 func TestDecodedInternalTopics(t *testing.T) {
 	commit := coordinator.OffsetCommit{Group: "g", Topic: "t", Offset: 42}
-	f := Formatter{Decoded, naming.TopicPartition{Topic: naming.GroupsTopic}, fakeSchemas{}}
+	f := Formatter{Format: Decoded, TopicPartition: naming.TopicPartition{Topic: naming.GroupsTopic}, Schemas: fakeSchemas{}}
 	for _, c := range []struct {
 		key, value []byte
 		want       string
@@ -196,7 +207,7 @@ func TestDecodedInternalTopics(t *testing.T) {
 func TestLongTextOfBatch(t *testing.T) {
 	value := make([]byte, MaxBatchText/12) // each byte takes six
 	recs := decodedBatch(t, 7, ProducerRecord{Value: value}, ProducerRecord{Value: value}, ProducerRecord{Value: value}, ProducerRecord{})
-	text, err := Formatter{Decoded, naming.TopicPartition{}, fakeSchemas{}}.AppendRecords([]byte("before"), recs)
+	text, err := Formatter{Format: Decoded, TopicPartition: naming.TopicPartition{}, Schemas: fakeSchemas{}}.AppendRecords([]byte("before"), recs)
 	var r batch.Record
 	if string(text) != "before" || !errors.Is(err, ErrLongText) || !recs.Next(&r) || r.Offset != 7 {
 		t.Errorf("%d bytes, %v, and then offset %d", len(text), cmp.Or(err, recs.Err()), r.Offset)

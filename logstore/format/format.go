@@ -15,6 +15,8 @@ const (
 	// string. Parsing it needs an Encoder.
 	Decoded
 
+	// Rows has each record as a JSON object for queries, with its key and value decoded. It can't be parsed.
+	Rows
 	// Count is the number of formats.
 	Count
 )
@@ -28,13 +30,15 @@ const Version = 1
 const MaxUnsplit = 1 << 20
 
 // String returns the name of the format.
-func (f Format) String() string { return [...]string{"values", "jsonl", "tsv", "decoded"}[f] }
+func (f Format) String() string { return [...]string{"values", "jsonl", "tsv", "decoded", "rows"}[f] }
 
 // Suffix returns the end of the names of files in the format.
-func (f Format) Suffix() string { return [...]string{"", ".jsonl", ".tsv", ".decoded.jsonl"}[f] }
+func (f Format) Suffix() string {
+	return [...]string{"", ".jsonl", ".tsv", ".decoded.jsonl", ".rows.jsonl"}[f]
+}
 
 // Decodes reports whether the text depends on schemas.
-func (f Format) Decodes() bool { return f == JSONL || f == Decoded }
+func (f Format) Decodes() bool { return f == JSONL || f == Decoded || f == Rows }
 
 // AppendJSONBytes appends b as a JSON value to dst: a string if b is valid UTF-8, null if b is nil,
 // else {"base64":"…"}.

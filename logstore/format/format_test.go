@@ -41,7 +41,7 @@ func TestPieces(t *testing.T) {
 	} {
 		h, r := decoded(t, ProducerRecord{Timestamp: 1, Key: value, Value: value, Headers: []batch.RecordHeader{{Key: []byte("h"), Value: value}}})
 		for format := range Count {
-			f := Formatter{format, tp, nil}
+			f := Formatter{Format: format, TopicPartition: tp}
 			want, got := f.AppendRecord(nil, h, r), []byte{}
 			for piece := range f.Pieces(h, r) {
 				if len(piece) > 16*pieceSize {
@@ -80,7 +80,7 @@ func TestRecordsOfBatch(t *testing.T) {
 	for _, offset := range []int64{0, 7, 99, 999_900, 1 << 60} {
 		recs := decodedBatch(t, offset, records...)
 		for format := range Count {
-			f := Formatter{format, tp, nil}
+			f := Formatter{Format: format, TopicPartition: tp}
 			recs.Reset()
 			got, err := f.AppendRecords([]byte("before\n"), recs)
 			if err != nil {

@@ -14,6 +14,8 @@ type Formatter struct {
 	naming.TopicPartition
 	// Schemas decode the records that have a schema ID. If they are nil, such records are like all others.
 	Schemas Schemas
+	// SkipsUndecoded makes the format Rows leave out the records whose values can't be decoded.
+	SkipsUndecoded bool
 }
 
 // In returns the formatter for another format.
@@ -70,6 +72,9 @@ func (f Formatter) Pieces(h *batch.Header, r *batch.Record) iter.Seq[[]byte] {
 
 // Size returns the length of the text that AppendRecord appends.
 func (f Formatter) Size(h *batch.Header, r *batch.Record) int64 {
+	if f.Format == Rows {
+		return rowSize(&f, r)
+	}
 	var s Sizes
 	s.add(&f, emptyLineSize(f.TopicPartition, h), r)
 	return s[f.Format]
@@ -85,6 +90,9 @@ func (f *Formatter) write(w *textWriter, h *batch.Header, r *batch.Record) {
 		w.tsvField(r.Value)
 	case Decoded:
 		w.writeDecodedValue(f, r)
+	case Rows:
+		w.writeRowOrReason(f, r)
+		return
 	case Values, Count:
 		w.writeBytes(r.Value)
 	}

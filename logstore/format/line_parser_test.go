@@ -157,7 +157,7 @@ func roundTrip(t *testing.T, r ProducerRecord) {
 	t.Helper()
 	h, rec := decoded(t, r)
 	for _, f := range []Format{JSONL, TSV} {
-		line := Formatter{f, naming.TopicPartition{Topic: "t"}, nil}.AppendRecord(nil, h, rec)
+		line := Formatter{Format: f, TopicPartition: naming.TopicPartition{Topic: "t"}}.AppendRecord(nil, h, rec)
 		want := r
 		if f == TSV {
 			want.Timestamp, want.Headers = noTime, nil

@@ -1,6 +1,8 @@
 package format
 
 import (
+	"errors"
+
 	"klogfs/batch"
 	"klogfs/internal/kafka/naming"
 )
@@ -21,6 +23,8 @@ type Schemas interface {
 	// AppendKey and AppendValue append one line of JSON to dst. They append nothing if they fail, or if there is no ID.
 	AppendKey(dst []byte, r *batch.Record) ([]byte, error)
 	AppendValue(dst []byte, r *batch.Record) ([]byte, error)
+	// AppendColumn is like AppendKey, or else like AppendValue, but decimals are numbers.
+	AppendColumn(dst []byte, r *batch.Record, isKey bool) ([]byte, error)
 	// MayHaveID is false if no unread record has an ID in its key, or in its value, as far as these are asked for. It is much
 	// faster than HasID for each record.
 	MayHaveID(recs *batch.Records, keys, values bool) bool
@@ -37,6 +41,9 @@ type Schemas interface {
 	Confirm(answers string) bool
 }
 
+// ErrUnavailable matches an error that doesn't tell whether a schema exists, because its source has failed or refused to answer.
+var ErrUnavailable = errors.New("the source of schemas is unavailable")
+
 // A Describer is Schemas that can also tell what an Encoder needs besides the JSON. Its methods are like AppendKey and
 // AppendValue. If they append to dst, they also append a JSON object to about.
 type Describer interface {
@@ -46,24 +53,26 @@ type Describer interface {
 
 // Formatters has the formatters of one partition.
 type Formatters struct {
-	tp      naming.TopicPartition
+	plain   Formatter
 	current func() Schemas
 }
 
 // NewFormatters returns the formatters of a partition. The registry may be nil.
-func NewFormatters(tp naming.TopicPartition, r Registry) Formatters {
-	if r == nil {
-		return Formatters{tp, func() Schemas { return nil }}
+func NewFormatters(tp naming.TopicPartition, r Registry, skipsUndecoded bool) Formatters {
+	f := Formatters{plain: Formatter{TopicPartition: tp, SkipsUndecoded: skipsUndecoded}}
+	if r != nil {
+		f.current = r.For(tp)
 	}
-	return Formatters{tp, r.For(tp)}
+	return f
 }
 
 // Formatter returns the formatter for a format, with the current schemas.
 func (f Formatters) Formatter(format Format) Formatter {
-	if !format.Decodes() {
-		return Formatter{format, f.tp, nil}
+	made := f.plain.In(format)
+	if format.Decodes() && f.current != nil {
+		made.Schemas = f.current()
 	}
-	return Formatter{format, f.tp, f.current()}
+	return made
 }
 
 // Edition returns the edition of the schemas, or 0 if they are nil.

@@ -16,6 +16,9 @@ type Sizes [Count]int64
 
 // Measures reports whether measuring text in this format also measures it in another one, which then costs little more.
 func (f Format) Measures(other Format) bool {
+	if f == Rows || other == Rows {
+		return f == other
+	}
 	return f == Decoded || f == other || !other.Decodes()
 }
 
@@ -38,6 +41,10 @@ func (s *Sizes) AddRecords(f Formatter, recs *batch.Records) error {
 
 // add adds a record. line is the result of emptyLineSize.
 func (s *Sizes) add(f *Formatter, line int, r *batch.Record) {
+	if f.Format == Rows {
+		s[Rows] += rowSize(f, r)
+		return
+	}
 	keyJSON, keyTSV := fieldSizes(r.Key)
 	valueJSON, valueTSV := fieldSizes(r.Value)
 	if hasBOM(r.Key) {

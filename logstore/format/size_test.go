@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -22,7 +23,7 @@ import (
 // checkSizes compares the sizes of a batch and of its records with their texts, with and without schemas.
 func checkSizes(t rapid.TB, tp naming.TopicPartition, recs *batch.Records) {
 	t.Helper()
-	for _, all := range []Formatter{{Decoded, tp, nil}, {Decoded, tp, fakeSchemas{}}} {
+	for _, all := range []Formatter{{Format: Decoded, TopicPartition: tp}, {Format: Decoded, TopicPartition: tp, Schemas: fakeSchemas{}}} {
 		var want, got Sizes
 		for f := range Count {
 			recs.Reset()
@@ -42,7 +43,8 @@ func checkSizes(t rapid.TB, tp naming.TopicPartition, recs *batch.Records) {
 				t.Fatalf("%s, %s: the sizes of the records are %d, want %d", tp, f, size, want[f])
 			}
 		}
-		if err := got.AddRecords(all, recs); err != nil || got != want {
+		err := errors.Join(got.AddRecords(all, recs), got.AddRecords(all.In(Rows), recs))
+		if err != nil || got != want {
 			t.Fatalf("%s: sizes %d, %v, want %d", tp, got, err, want)
 		}
 	}
@@ -144,7 +146,7 @@ func TestSizesAllocations(t *testing.T) {
 	tp := naming.TopicPartition{Topic: strings.Repeat("t", 249)}
 	var r batch.Record
 	recs.Next(&r)
-	f := Formatter{JSONL, tp, nil}
+	f := Formatter{Format: JSONL, TopicPartition: tp}
 	if n := testing.AllocsPerRun(10, func() { f.Size(&recs.Header, &r) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
@@ -220,7 +222,7 @@ func BenchmarkSizes(b *testing.B) {
 	benchBatches(b, func(b *testing.B, recs *batch.Records) {
 		var s Sizes
 		for b.Loop() {
-			if err := s.AddRecords(Formatter{JSONL, naming.TopicPartition{Topic: "orders"}, nil}, recs); err != nil {
+			if err := s.AddRecords(Formatter{Format: JSONL, TopicPartition: naming.TopicPartition{Topic: "orders"}}, recs); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -236,7 +238,7 @@ func BenchmarkAppendRecords(b *testing.B) {
 				for b.Loop() {
 					recs.Reset()
 					var err error
-					if dst, err = (Formatter{f, naming.TopicPartition{Topic: "orders"}, nil}).AppendRecords(dst[:0], recs); err != nil {
+					if dst, err = (Formatter{Format: f, TopicPartition: naming.TopicPartition{Topic: "orders"}}).AppendRecords(dst[:0], recs); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { fixture.Main(m) }
 
 // testTopic is a topic with one partition. Decoded batches may occupy 8 MiB.
 type testTopic struct {
-	Topic
+	Stored
 	*produce.Producer
 	budget *batch.Budget
 	t      *testing.T
@@ -31,7 +31,7 @@ func newTopic(t *testing.T, config map[string]string) testTopic {
 	d.Topics["t"] = layout.Topic{Config: config}
 	d.Env.Segments = segment.NewShared(disk.OS{}, time.Now, segment.Limits{Files: 10, Indexes: 1 << 20, Decoded: 1 << 20, Budget: 8 << 20})
 	p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t"}))
-	return testTopic{Topic{New(p.Log, NewBudget(1<<20, disk.OS{}, ""))}, p, d.Env.Segments.Budget, t}
+	return testTopic{Stored{NewFollower(p.Log, NewBudget(1<<20, disk.OS{}, ""), false)}, p, d.Env.Segments.Budget, t}
 }
 
 // put appends a record. A value of nil is a tombstone.
@@ -46,13 +46,15 @@ func (p testTopic) put(key string, value []byte) {
 func (p testTopic) list() map[string]string {
 	p.t.Helper()
 	listed := map[string]string{}
-	l := p.List()
-	defer l.Close()
-	for l.Next() {
-		if _, twice := listed[string(l.Key())]; twice {
-			p.t.Errorf("%q is listed twice", l.Key())
+	names, err := listAll(p.t, p.Stored)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	for _, key := range names {
+		if _, twice := listed[key]; twice {
+			p.t.Errorf("%q is listed twice", key)
 		}
-		_, loc, err := p.Find(l.Key())
+		_, loc, err := p.Find([]byte(key))
 		if err != nil {
 			p.t.Fatal(err)
 		}
@@ -60,10 +62,41 @@ func (p testTopic) list() map[string]string {
 		if err != nil {
 			p.t.Fatal(err)
 		}
-		listed[string(l.Key())] = string(value)
-	}
-	if l.Err() != nil {
-		p.t.Fatal(l.Err())
+		listed[key] = string(value)
 	}
 	return listed
+}
+
+// listAll returns the keys that are listed before the end or an error.
+func listAll(t *testing.T, topic Stored) (names []string, _ error) {
+	l, err := topic.List()
+	if err != nil {
+		return nil, err
+	}
+	defer l.Close()
+	for {
+		if more, err := l.Next(t.Context()); !more {
+			return names, err
+		}
+		names = append(names, string(l.Key()))
+	}
+}
+
+func (p testTopic) startList() *List {
+	p.t.Helper()
+	l, err := p.List()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(l.Close)
+	return l
+}
+
+// next is like List.Next, but reports an error.
+func next(t *testing.T, l *List) bool {
+	more, err := l.Next(t.Context())
+	if err != nil {
+		t.Error(err)
+	}
+	return more
 }

@@ -1,255 +1,155 @@
 package keys
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"hash/maphash"
-	"log/slog"
+	"math"
 	"sync/atomic"
-	"time"
+	"syscall"
 
 	"klogfs/batch"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
-	"klogfs/logstore/partition"
-	"klogfs/logstore/record"
-	"klogfs/logstore/txn"
 )
 
-// Index has the offset of the newest record of each key of a partition, except for keys that a
-// tombstone has deleted. Compaction doesn't change offsets, so the index stays valid. Like the
-// cleaner, it identifies a key by a hash, which has 64 bits here. If two keys ever had the same
-// hash, the older one would not be found.
+// An Index has the offset and the timestamp of the newest record of each key of a partition. Compaction doesn't change offsets, so the
+// index stays valid. Like the cleaner, it identifies a key by a hash, which has 64 bits here. If two keys ever had the same hash, the
+// older one would not be found.
 //
-// The index doesn't stop at an open transaction. Otherwise a program that has written a key would read an older value.
+// It keeps tombstones, because they also hide the key's older values in other partitions. It is safe for concurrent use.
 type Index struct {
-	log   *partition.Log
-	seed  maphash.Seed
-	ready chan struct{} // closed when the whole log has been read once
-	// building is that of the budget.
-	building chan struct{}
-	// The log has been read up to the offset next, and has count keys.
-	next, count atomic.Int64
+	log Log
+	// values is how many keys have a value.
+	values atomic.Int64
 
-	mu             locks.Mutex[locks.KeyIndexMu]
-	table          table
-	timesShortened int64 // how often the log had lost records at its end when it was read
-	// open has the first offset that was skipped of each open transaction, by its producer.
-	open map[int64]int64
+	mu       locks.Mutex[locks.KeyIndexMu]
+	table    table
+	isClosed bool
 }
 
-// New returns the index of a log. Call Follow to keep it up to date.
-func New(log *partition.Log, budget *Budget) *Index {
-	return &Index{
-		log:      log,
-		seed:     maphash.MakeSeed(),
-		ready:    make(chan struct{}),
-		building: budget.building,
-		table:    table{budget: budget},
-		open:     map[int64]int64{},
-	}
+// A Log is the partition of an Index.
+type Log interface {
+	LogStartOffset() int64
+	// IndexedEnd returns the offset up to which the index has the records. It may add new ones first.
+	IndexedEnd() (int64, error)
+	NewCursor(from, to int64) Cursor
 }
 
-// Follow reads new records every second, so that Find has little to do. It returns when the
-// partition is deleted or the store is closed.
-func (x *Index) Follow() {
-	defer x.close()
-	if x.log.AwaitReady(context.Background()) != nil {
-		return
-	}
-	const interval = time.Second
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	x.build()
-	for !x.log.Deleted() {
-		select {
-		case <-x.log.Shared.Done:
-			return
-		case <-ticker.C:
-			x.update()
-		}
-	}
+// A Cursor reads at least those records that an Index has got.
+type Cursor interface {
+	// Next calls visit with the next few records, and returns false at the end. After context.Canceled, it can be called again.
+	// visit must not lock anything.
+	Next(ctx context.Context, visit func(*batch.Record)) (bool, error)
+	Close()
 }
 
-// build reads the whole log. It waits while too many other logs are being read.
-func (x *Index) build() {
-	select {
-	case x.building <- struct{}{}:
-		defer func() { <-x.building }()
-	case <-x.log.Shared.Done:
-		return
-	}
-	x.update()
-	close(x.ready)
-}
+var errClosed = fmt.Errorf("the index of the keys was dropped meanwhile: try again: %w", syscall.ESTALE)
 
-// update reads new records and logs errors. Find returns them, too.
-func (x *Index) update() {
-	err := x.log.Refresh()
-	if err == nil {
-		_, err = x.read()
-	}
-	if err != nil && !x.log.Deleted() && !errors.Is(err, layout.ErrClosed) {
-		x.log.Env.Log.Warn("can't update the index of keys", slog.Any("cause", err))
-	}
-}
+// NewIndex returns an empty index.
+func NewIndex(log Log, budget *Budget) *Index { return &Index{log: log, table: table{budget: budget}} }
 
-// read reads new records, and returns the offset up to which the log has been read.
-func (x *Index) read() (int64, error) {
+// Close releases the memory. Later calls fail.
+func (x *Index) Close() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	err := x.readLocked()
-	return x.next.Load(), err
+	x.clear()
+	x.isClosed = true
 }
 
-func (x *Index) close() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+// clear removes all keys. The caller must hold mu.
+func (x *Index) clear() {
 	x.table.close()
+	x.values.Store(0)
 }
 
-// readLocked is like read, but the caller must hold mu.
-func (x *Index) readLocked() error {
-	shortened := x.log.TimesShortened() // first, because a broker may truncate its log meanwhile
-	if err := x.log.CheckOpen(); err != nil {
-		return err
-	}
-	end := x.log.EndOffset()
-	if end < x.next.Load() || shortened != x.timesShortened || x.table.failed() {
-		x.reset()
-		x.timesShortened = shortened
-	}
-	if err := x.rewindToCommitted(); err != nil {
-		return err
-	}
-	c := partition.Cursor{Log: x.log, Offset: max(x.next.Load(), x.log.LogStartOffset()), End: end, Undecided: x.noteOpen}
-	defer c.Close()
-	var failed error
-	for c.Next(func(r *batch.Record) { failed = errors.Join(failed, x.add(r)) }) {
-		if failed != nil {
-			x.reset()
-			return fmt.Errorf("index the keys of %s: %w", x.log.Name(), failed)
-		}
-		if x.log.Shared.Closed.Load() {
-			return layout.ErrClosed
-		}
-		x.next.Store(c.Offset)
-		x.count.Store(int64(x.table.used))
-	}
-	if c.Err == nil {
-		x.next.Store(max(c.Offset, end))
-	}
-	return c.Err
-}
-
-func (x *Index) noteOpen(h *batch.Header) {
-	if _, isKnown := x.open[h.ProducerID]; !isKnown {
-		x.open[h.ProducerID] = h.BaseOffset
-	}
-}
-
-// rewindToCommitted lets the next read begin with the skipped transactions that are committed now. It reads the later records
-// again, because they are newer. The caller must hold mu.
-func (x *Index) rewindToCommitted() error {
-	if len(x.open) == 0 {
-		return nil
-	}
-	if _, err := x.log.LastStableOffset(); err != nil { // reads the new markers of a broker's log
-		return err
-	}
-	for producer, first := range x.open {
-		outcome, err := x.log.Txns.OutcomeAt(producer, first)
-		if err != nil && !batch.IsCorruption(err) {
+// Add adds the records of a batch from one offset up to another. Batches may come in any order, and more than once.
+func (x *Index) Add(recs *batch.Records, from, to int64) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	var r batch.Record
+	start := x.log.LogStartOffset()
+	for more := recs.Find(from, &r); more && r.Offset < to; more = recs.Next(&r) {
+		if err := x.add(&r, start); err != nil {
 			return err
 		}
-		if outcome == txn.Committed {
-			x.next.Store(min(x.next.Load(), first))
-		}
-		if outcome != txn.Undecided {
-			delete(x.open, producer)
-		}
 	}
+	x.values.Store(int64(x.table.values))
 	return nil
 }
 
-// reset empties the index, so that the log is read again from its start. The caller must hold mu.
-func (x *Index) reset() {
-	x.table.close()
-	clear(x.open)
-	x.next.Store(0)
-	x.count.Store(0)
-}
-
-// add adds a record to the index.
-func (x *Index) add(r *batch.Record) error {
-	switch {
-	case r.Key == nil:
-		return nil
-	case r.Value == nil:
-		x.table.remove(x.hash(r.Key))
+// add adds one record. The caller must hold mu.
+func (x *Index) add(r *batch.Record, logStart int64) error {
+	if r.Key == nil {
 		return nil
 	}
-	return x.table.put(x.hash(r.Key), r.Offset, x.log.LogStartOffset())
+	return x.table.put(newEntry(x.hash(r.Key), r.Offset, r.Timestamp, r.Value != nil), logStart)
 }
 
-func (x *Index) hash(key []byte) uint64 { return maphash.Bytes(x.seed, key) }
-
-// offsetOf returns the offset of the newest record of a key, or −1 if there is none. It reads no new
-// records.
-func (x *Index) offsetOf(key []byte) (int64, error) {
+// Merge adds all records of another index with the same budget, which nobody else uses.
+func (x *Index) Merge(other *Index) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	offset, err := x.table.get(x.hash(key))
-	if offset < x.log.LogStartOffset() {
-		offset = -1 // the record was deleted
+	start := x.log.LogStartOffset()
+	for e := range other.table.all() {
+		if err := x.table.put(e, start); err != nil {
+			return err
+		}
 	}
-	return offset, err
+	x.values.Store(int64(x.table.values))
+	return other.table.err()
 }
 
-// mayHave is much faster than Find for a key that the log lacks. If the new records can't be read, it goes by the older ones, so
-// that a damaged partition doesn't fail the keys of the others.
-func (x *Index) mayHave(key []byte) bool {
-	if x.next.Load() < x.log.EndOffset() {
-		_, _ = x.read() // Follow logs the error
-	}
-	offset, err := x.offsetOf(key)
-	return err == nil && offset >= 0
-}
-
-// Find returns the newest record of a key. It returns ErrNoRecord if the key has no records, or if
-// the newest one is a tombstone.
-func (x *Index) Find(key []byte) (record.Location, error) {
-	if err := x.log.Refresh(); err != nil {
-		return record.Location{}, err
-	}
+// Forget notes that the log no longer has the record of a key at an offset.
+func (x *Index) Forget(key []byte, offset int64) error {
 	x.mu.Lock()
-	err := x.readLocked()
-	offset := int64(-1)
-	if err == nil {
-		offset, err = x.table.get(x.hash(key))
+	defer x.mu.Unlock()
+	if x.isClosed {
+		return errClosed
 	}
-	x.mu.Unlock()
-	if err == nil && offset < 0 {
-		err = x.noKey(key)
-	}
-	if err != nil {
-		return record.Location{}, err
-	}
-	return partition.Retry(x.log, func() (record.Location, error) {
-		l, err := x.log.LocateDecided(offset)
-		if err != nil {
-			return l, err
-		}
-		found, err := l.AppendKey(nil)
-		if err == nil && !bytes.Equal(found, key) {
-			err = x.noKey(key)
-		}
-		return l, err
-	})
+	err := x.table.put(newEntry(x.hash(key), offset, math.MinInt64, false), x.log.LogStartOffset()) // so it hides nothing
+	x.values.Store(int64(x.table.values))
+	return err
 }
 
-func (x *Index) noKey(key []byte) error {
-	return fmt.Errorf("key %.100q of %s: %w", key, x.log.Name(), layout.ErrNoRecord)
+// Values returns how many keys have a value.
+func (x *Index) Values() int64 { return x.values.Load() }
+
+// HasValue reports whether the newest record of a key in this partition has one.
+func (x *Index) HasValue(key []byte) (bool, error) {
+	e, err := x.get(x.hash(key))
+	return e.hasValue(), err
+}
+
+func (x *Index) hash(key []byte) uint64 { return maphash.Bytes(x.table.budget.seed, key) }
+
+// get returns the entry for a hash, or a free one if there is none or its record was deleted.
+func (x *Index) get(hash uint64) (entry, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.isClosed {
+		return entry{}, errClosed
+	}
+	e, err := x.table.get(hash)
+	if e.isFree() || e.offset() < x.log.LogStartOffset() {
+		return entry{}, err
+	}
+	return e, err
+}
+
+// survey returns the lowest offset with the value of a key, or math.MaxInt64, and the hashes of the tombstones.
+func (x *Index) survey() (first int64, tombstones []uint64, _ error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.isClosed {
+		return 0, nil, errClosed
+	}
+	first = math.MaxInt64
+	for e := range x.table.all() {
+		if e.hasValue() {
+			first = min(first, e.offset())
+		} else {
+			tombstones = append(tombstones, e.hash)
+		}
+	}
+	return first, tombstones, x.table.err()
 }

@@ -2,25 +2,30 @@ package keys
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"sort"
 
 	"klogfs/batch"
-	"klogfs/logstore/partition"
 )
 
-// List iterates over the keys whose newest record is not a tombstone, in the order of these records,
-// one partition after the other. Keys that exist all the time are listed once, even if they get new
-// records meanwhile. It is not safe for concurrent use.
+// List iterates over the keys whose newest record is not a tombstone, in the order of these records, one partition after the other.
+// Keys that exist all the time are listed once, even if they get new records meanwhile, unless the cleaner removes all their older
+// ones before the list gets there. It is not safe for concurrent use.
 type List struct {
-	topic  Topic
+	topic Topic
+	// firsts has the offset at which each partition is listed from.
+	firsts []int64
+	// contested has the hashes of the keys with a tombstone in one partition, and a value in another.
+	contested map[uint64]bool
+
 	part   int // the current partition
-	cursor *partition.Cursor
+	cursor Cursor
 	// listed has the partitions up to the last one that was started.
 	listed []listedPartition
 
 	key   listedKey   // the current key
 	found []listedKey // the next keys of the current batch
-	err   error
 
 	// The keys of the current batch that have not been looked up yet, and their bytes.
 	read      []listedKey
@@ -43,15 +48,26 @@ type listedKey struct {
 	offset int64
 }
 
-// List starts a list of all keys.
-func (t Topic) List() *List {
-	l := &List{topic: t, part: -1}
-	for _, x := range t { // a key may be in several partitions, so all indexes must be up to date
-		if l.err == nil {
-			_, l.err = x.read()
+// List starts a list of all keys. The indexes must be up to date.
+func (t Topic) List() (*List, error) {
+	l := &List{topic: t, part: -1, contested: map[uint64]bool{}}
+	for _, x := range t.Indexes {
+		first, tombstones, err := x.survey()
+		if err != nil {
+			return nil, err
+		}
+		l.firsts = append(l.firsts, first)
+		for _, hash := range tombstones {
+			isContested, err := t.hasValueAnywhere(hash)
+			if err != nil {
+				return nil, err
+			}
+			if isContested {
+				l.contested[hash] = true
+			}
 		}
 	}
-	return l
+	return l, nil
 }
 
 // Close releases the files of the list.
@@ -71,7 +87,7 @@ func (l *List) Position() int64 { return l.listed[l.part].start + l.key.offset +
 // Resume moves to a position that Position has returned. Next then moves to the key after it.
 func (l *List) Resume(position int64) {
 	l.Close()
-	l.found, l.err = nil, nil
+	l.found = nil
 	l.part = sort.Search(len(l.listed), func(i int) bool { return l.listed[i].start >= position }) - 1
 	if l.part >= 0 {
 		l.readFrom(position - l.listed[l.part].start)
@@ -80,55 +96,50 @@ func (l *List) Resume(position int64) {
 
 // readFrom starts to read the current partition at an offset.
 func (l *List) readFrom(offset int64) {
-	l.cursor = &partition.Cursor{Log: l.topic[l.part].log, Offset: offset, End: l.listed[l.part].end}
+	l.cursor = l.topic.Indexes[l.part].log.NewCursor(offset, l.listed[l.part].end)
 }
 
-// Err returns the error that stopped the iteration early.
-func (l *List) Err() error { return l.err }
-
-// Next moves to the next key. It returns false at the end, or after an error.
-func (l *List) Next() bool {
+// Next moves to the next key. It returns false at the end. After context.Canceled, it can be called again.
+func (l *List) Next(ctx context.Context) (bool, error) {
 	for len(l.found) == 0 {
-		if l.cursor != nil && l.cursor.Next(l.addKey) {
-			if l.err = l.lookUpRead(); l.err != nil {
-				return false
+		if l.cursor == nil {
+			if isStarted, err := l.nextPartition(); !isStarted {
+				return false, err
 			}
-			continue
 		}
-		if !l.nextPartition() {
-			return false
+		more, err := l.cursor.Next(ctx, l.addKey)
+		if err = cmp.Or(l.lookUpRead(), err); err != nil {
+			return false, err
+		}
+		if !more {
+			l.Close()
 		}
 	}
-	l.key, l.found = l.found[0], l.found[1:]
-	return true
+	l.key = l.found[0]
+	l.found = l.found[1:]
+	return true, nil
 }
 
-// nextPartition moves to the next partition. It returns false if there is none, or after an error.
-func (l *List) nextPartition() bool {
-	if l.cursor != nil {
-		l.err = l.cursor.Err
+// nextPartition moves to the next partition, and reports whether there is one.
+func (l *List) nextPartition() (bool, error) {
+	next := l.part + 1
+	if next == len(l.topic.Indexes) {
+		return false, nil
 	}
-	l.Close()
-	if l.err != nil || l.part+1 >= len(l.topic) {
-		return false
-	}
-	l.part++
-	x := l.topic[l.part]
-	if l.part == len(l.listed) {
-		end, err := x.read()
+	if next == len(l.listed) {
+		end, err := l.topic.Indexes[next].log.IndexedEnd()
 		if err != nil {
-			l.err = err
-			return false
+			return false, err
 		}
-		next := listedPartition{end: end, moved: map[uint64]int64{}}
-		if l.part > 0 {
-			before := l.listed[l.part-1]
-			next.start = before.start + before.end
+		begun := listedPartition{end: end, moved: map[uint64]int64{}}
+		if next > 0 {
+			begun.start = l.listed[l.part].start + l.listed[l.part].end
 		}
-		l.listed = append(l.listed, next)
+		l.listed = append(l.listed, begun)
 	}
-	l.readFrom(x.log.LogStartOffset())
-	return true
+	l.part = next
+	l.readFrom(l.firsts[next])
+	return true, nil
 }
 
 // addKey remembers the key of a record. It can't look up the key yet, because the index may be
@@ -145,32 +156,38 @@ func (l *List) addKey(r *batch.Record) {
 func (l *List) lookUpRead() error {
 	defer func() { l.read, l.readBytes = l.read[:0], l.readBytes[:0] }()
 	for _, k := range l.read {
-		if err := l.lookUp(k); err != nil {
+		isListed, err := l.isListed(k)
+		if err != nil {
 			return err
+		}
+		if isListed {
+			l.found = append(l.found, listedKey{bytes.Clone(k.key), k.offset})
 		}
 	}
 	return nil
 }
 
-// lookUp adds a key to the list if it has to be listed at this record.
-func (l *List) lookUp(k listedKey) error {
-	x := l.topic[l.part]
-	newest, err := x.offsetOf(k.key)
-	if err != nil {
-		return err
-	}
-	if newest >= l.cursor.End {
-		hash, moved := x.hash(k.key), l.listed[l.part].moved
-		if at, ok := moved[hash]; ok && at != k.offset {
-			return nil
+// isListed reports whether a key has to be listed at this record.
+func (l *List) isListed(k listedKey) (bool, error) {
+	x, part := l.topic.Indexes[l.part], &l.listed[l.part]
+	hash := x.hash(k.key)
+	newest, err := x.get(hash)
+	switch {
+	case err != nil, !newest.hasValue():
+		return false, err
+	case newest.offset() >= part.end:
+		if at, ok := part.moved[hash]; ok && at != k.offset {
+			return false, nil
 		}
-		moved[hash] = k.offset
-	} else if newest != k.offset {
-		return nil
+		part.moved[hash] = k.offset
+	case newest.offset() != k.offset:
+		return false, nil
 	}
-	owner, err := l.topic.owner(k.key, l.part)
-	if err == nil && owner == l.part {
-		l.found = append(l.found, listedKey{bytes.Clone(k.key), k.offset})
+	if l.contested[hash] {
+		if _, hasValue, err := l.topic.Newest(k.key); !hasValue {
+			return false, err
+		}
 	}
-	return err
+	owner, err := l.topic.owner(k.key, hash, l.part)
+	return owner == l.part, err
 }

@@ -55,9 +55,8 @@ func TestKeysListedWhileTheyChange(t *testing.T) {
 		want[fmt.Sprint(i)] = 1
 	}
 	p.put("gone", []byte("x"))
-	l := p.List()
-	defer l.Close()
-	for i := 0; l.Next(); i++ {
+	l := p.startList()
+	for i := 0; next(t, l); i++ {
 		got[string(l.Key())]++
 		p.put(fmt.Sprint(i*7%500), []byte("new"))
 		p.put("gone", nil)
@@ -69,8 +68,8 @@ func TestKeysListedWhileTheyChange(t *testing.T) {
 			l.Resume(l.Position()) // which changes nothing
 		}
 	}
-	if diff := cmp.Diff(want, got); diff != "" || l.Err() != nil {
-		t.Error(diff, l.Err())
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
 	}
 }
 
@@ -79,19 +78,18 @@ func TestKeysListedWhileTheyChange(t *testing.T) {
 func TestListWaitsWithoutMemory(t *testing.T) {
 	p := newTopic(t, map[string]string{"compression.type": "zstd", "max.message.bytes": "16777216"})
 	p.put("k", make([]byte, 5<<20))
-	l := p.List()
-	defer l.Close()
-	if !l.nextPartition() {
-		t.Fatal(l.Err())
+	l := p.startList()
+	if isStarted, err := l.nextPartition(); !isStarted {
+		t.Fatal(err)
 	}
-	p.Topic[0].mu.Lock()
+	p.Stored[0].mu.Lock()
 	other, waiting := batch.Decoder{Budget: p.budget}, make(chan struct{})
 	if err := other.Hold(8 << 20); err != nil {
 		t.Fatal(err)
 	}
 	remove := p.budget.OnDemand(sync.OnceFunc(func() { close(waiting) }))
 	listed, read := make(chan bool), make(chan error, 1)
-	go func() { listed <- l.Next() }()
+	go func() { listed <- next(t, l) }()
 	<-waiting // the list waits for memory, and gets it before the reader
 	remove()
 	other.Trim(0)
@@ -108,9 +106,9 @@ func TestListWaitsWithoutMemory(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Error("a reader gets no memory while a list waits for the index")
 	}
-	p.Topic[0].mu.Unlock()
+	p.Stored[0].mu.Unlock()
 	if !<-listed || string(l.Key()) != "k" {
-		t.Errorf("the key %q is listed: %v", l.Key(), l.Err())
+		t.Errorf("the key %q is listed", l.Key())
 	}
 }
 
@@ -119,11 +117,11 @@ func TestListWaitsWithoutMemory(t *testing.T) {
 func TestListAfterDeletedRecords(t *testing.T) {
 	d := testlog.NewDir(t.TempDir(), true)
 	budget := NewBudget(1<<20, disk.OS{}, "")
-	var topic Topic
+	var topic Stored
 	var partitions []*produce.Producer
 	for i := range int32(2) {
 		p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t", Partition: i}))
-		partitions, topic = append(partitions, p), append(topic, New(p.Log, budget))
+		partitions, topic = append(partitions, p), append(topic, NewFollower(p.Log, budget, false))
 	}
 	k := []byte("k")
 	home := produce.PartitionForKey(k, 2)
@@ -132,13 +130,12 @@ func TestListAfterDeletedRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	listed := func() (n int) {
-		l := topic.List()
-		defer l.Close()
-		for l.Next() {
-			n++
+	listed := func() int {
+		names, err := listAll(t, topic)
+		if err != nil {
+			t.Error(err)
 		}
-		return n
+		return len(names)
 	}
 	if n := listed(); n != 1 {
 		t.Errorf("a key in two partitions is listed %d times", n)

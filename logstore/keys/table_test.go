@@ -14,32 +14,32 @@ func TestKeyTable(t *testing.T) {
 	for name, memory := range map[string]int64{"memory": 1 << 30, "file": 0, "both": 40 << 10} {
 		t.Run(name, func(t *testing.T) {
 			budget := NewBudget(memory, disk.OS{}, t.TempDir())
-			table, want := table{budget: budget}, map[uint64]int64{}
+			table, want := table{budget: budget}, map[uint64]entry{}
 			defer table.close()
-			random, logStart := rand.New(rand.NewPCG(1, 2)), int64(0)
+			random := rand.New(rand.NewPCG(1, 2))
 			hash := func() uint64 { return random.Uint64N(5000) * 0x0123456789abcdef >> random.IntN(2) }
-			for offset := range int64(40_000) {
-				h := hash()
-				if random.IntN(3) == 0 {
-					table.remove(h)
-					delete(want, h)
-				} else if err := table.put(h, offset, logStart); err != nil {
+			values := 0
+			for _, offset := range random.Perm(40_000) { // the highest offset counts, not the last one
+				e := newEntry(hash(), int64(offset), random.Int64(), random.IntN(3) > 0)
+				if err := table.put(e, 0); err != nil {
 					t.Fatal(err)
-				} else {
-					want[h] = offset
+				}
+				if e.offset() > want[e.hash].offset() {
+					want[e.hash] = e
 				}
 			}
-			if table.used != len(want) || len(want) < 3000 {
-				t.Errorf("%d entries, want %d", table.used, len(want))
+			for _, e := range want {
+				if e.hasValue() {
+					values++
+				}
+			}
+			if table.used != len(want) || table.values != values || len(want) < 3000 {
+				t.Errorf("%d entries and %d values, want %d and %d", table.used, table.values, len(want), values)
 			}
 			for range 20_000 {
 				h := hash()
-				offset, ok := want[h]
-				if !ok {
-					offset = -1
-				}
-				if got, err := table.get(h); got != offset || err != nil {
-					t.Fatalf("%x: %d, %v, want %d", h, got, err, offset)
+				if got, err := table.get(h); got != want[h] || err != nil {
+					t.Fatalf("%x: %v, %v, want %v", h, got, err, want[h])
 				}
 			}
 			_, inFile := table.slots.(*fileSlots)
@@ -49,9 +49,12 @@ func TestKeyTable(t *testing.T) {
 			if err := table.grow(30_000); err != nil {
 				t.Fatal(err)
 			}
-			for h, offset := range want {
-				if got, err := table.get(h); err != nil || offset >= 30_000 && got != offset || offset < 30_000 && got != -1 {
-					t.Fatalf("%x, after the log start moved: %d, %v, was %d", h, got, err, offset)
+			for h, e := range want {
+				if e.offset() < 30_000 {
+					e = entry{}
+				}
+				if got, err := table.get(h); err != nil || got != e {
+					t.Fatalf("%x, after the log start moved: %v, %v, want %v", h, got, err, e)
 				}
 			}
 		})
@@ -66,11 +69,11 @@ func TestKeyTableStaysSmall(t *testing.T) {
 	const kept = 1000
 	random := fixture.Rand(0)
 	for offset := range int64(1_000_000) {
-		if err := table.put(random.Uint64(), offset, max(offset-kept, 0)); err != nil {
+		if err := table.put(newEntry(random.Uint64(), offset, 0, true), max(offset-kept, 0)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if most := int64(8 * kept * slotSize); budget.used.Load() > most {
+	if most := int64(8 * kept * entrySize); budget.used.Load() > most {
 		t.Errorf("%d bytes for %d keys", budget.used.Load(), kept)
 	}
 }

@@ -1,77 +1,82 @@
 package keys
 
 import (
-	"context"
-	"errors"
+	"fmt"
 
 	"klogfs/logstore/layout"
-	"klogfs/logstore/record"
+	"klogfs/logstore/partitioner"
 )
 
-// Topic has the indexes of all partitions of a topic, by number.
-type Topic []*Index
-
-// Await waits until the whole topic has been read once.
-func (t Topic) Await(ctx context.Context) error {
-	for _, x := range t {
-		select {
-		case <-x.ready:
-		case <-x.log.Shared.Done:
-			return layout.ErrClosed
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+// A Topic has the indexes of all partitions of a topic, by number.
+type Topic struct {
+	Indexes     []*Index
+	Partitioner partitioner.Partitioner
 }
 
-// Find returns the newest record of a key and the number of its partition. If several partitions have a value, the latest
-// timestamp wins, and then the partition to which the partitioner sends the key. It returns ErrNoRecord if the key has no records,
-// or if the newest one is a tombstone.
-func (t Topic) Find(key []byte) (int, record.Location, error) {
-	home := t.home(key)
-	at := home
-	newest, err := t[home].Find(key)
-	for i, x := range t {
-		isMissing := errors.Is(err, layout.ErrNoRecord)
-		if err != nil && !isMissing {
-			break
+// A Place is where a record is.
+type Place struct {
+	Partition int
+	Offset    int64
+}
+
+// NoKey returns the error for a key that has no value in a topic or a partition with a name.
+func NoKey(key []byte, name string) error {
+	return fmt.Errorf("key %.100q of %s: %w", key, name, layout.ErrNoRecord)
+}
+
+// Newest returns the place of the newest record of a key, and whether that has a value. Without a record, the offset is −1 in the
+// partition to which the partitioner sends the key.
+//
+// If several partitions have the key, the rule is that of klogfs cat --latest: the latest timestamp wins, then that partition, and
+// then the first one.
+func (t Topic) Newest(key []byte) (_ Place, hasValue bool, _ error) {
+	part, e, err := t.newest(t.Indexes[0].hash(key), t.home(key))
+	return Place{part, e.offset()}, e.hasValue(), err
+}
+
+func (t Topic) newest(hash uint64, home int) (part int, newest entry, _ error) {
+	part = home
+	for i, x := range t.Indexes {
+		e, err := x.get(hash)
+		if err != nil {
+			return 0, entry{}, err
 		}
-		if i == home || err == nil && !x.mayHave(key) {
-			continue
-		}
-		other, cause := x.Find(key)
-		if errors.Is(cause, layout.ErrNoRecord) {
-			continue
-		}
-		if isMissing || cause != nil || other.Timestamp > newest.Timestamp {
-			at = i
-			newest, err = other, cause
+		isNewer := newest.isFree() || e.timestamp > newest.timestamp || e.timestamp == newest.timestamp && i == home
+		if !e.isFree() && isNewer {
+			part, newest = i, e
 		}
 	}
-	return at, newest, err
+	return part, newest, nil
 }
 
 // home returns the partition to which the partitioner sends a key.
-func (t Topic) home(key []byte) int {
-	return t[0].log.Env.Config.Load().Partitioner.Partition(key, len(t), 0)
-}
+func (t Topic) home(key []byte) int { return t.Partitioner.Partition(key, len(t.Indexes), 0) }
 
-// owner returns the one partition that lists a key which partition part has.
-func (t Topic) owner(key []byte, part int) (int, error) {
+// owner returns the one partition that lists a key which has a value in partition part. It doesn't change if the key gets new values.
+func (t Topic) owner(key []byte, hash uint64, part int) (int, error) {
 	home := t.home(key)
 	if home == part {
 		return part, nil
 	}
-	if offset, err := t[home].offsetOf(key); err != nil || offset >= 0 {
+	if e, err := t.Indexes[home].get(hash); err != nil || e.hasValue() {
 		return home, err
 	}
-	for i, x := range t[:part] {
-		if offset, err := x.offsetOf(key); err != nil || offset >= 0 {
+	for i, x := range t.Indexes[:part] {
+		if e, err := x.get(hash); err != nil || e.hasValue() {
 			return i, err
 		}
 	}
 	return part, nil
+}
+
+// hasValueAnywhere reports whether any partition has a value for a hash.
+func (t Topic) hasValueAnywhere(hash uint64) (bool, error) {
+	for _, x := range t.Indexes {
+		if e, err := x.get(hash); err != nil || e.hasValue() {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }
 
 // Status tells how much of a topic has been read to find its keys.
@@ -83,21 +88,4 @@ type Status struct {
 	// Offsets of Total have been read.
 	Offsets int64 `json:"offsets"`
 	Total   int64 `json:"total"`
-}
-
-// Status returns how much of the topic has been read.
-func (t Topic) Status() *Status {
-	st := &Status{Ready: true}
-	for _, x := range t {
-		select {
-		case <-x.ready:
-		default:
-			st.Ready = false
-		}
-		start := x.log.LogStartOffset()
-		st.Keys += x.count.Load()
-		st.Offsets += max(x.next.Load()-start, 0)
-		st.Total += x.log.EndOffset() - start
-	}
-	return st
 }

@@ -67,7 +67,7 @@ var (
 	// KafkaIndexes has those that Kafka has, too.
 	KafkaIndexes = []string{SuffixOffset, SuffixTime, SuffixTxn}
 	// TextIndexes has those of the indexes of the segment's text, in the order of format.Format.
-	TextIndexes = []string{SuffixText, ".jsonltext", ".tsvtext", ".decodedtext"}
+	TextIndexes = []string{SuffixText, ".jsonltext", ".tsvtext", ".decodedtext", ".rowstext"}
 	// Indexes has all.
 	Indexes = slices.Concat(KafkaIndexes, TextIndexes)
 )

@@ -40,6 +40,11 @@ func appendRecord(ctx context.Context, to Target, router format.Router, r format
 	return err
 }
 
+// AppendTombstone appends a tombstone for a key to a partition.
+func AppendTombstone(ctx context.Context, to Target, key []byte) error {
+	return appendRecord(ctx, to, nil, format.ProducerRecord{Timestamp: -1, Key: key})
+}
+
 // Append appends records with consecutive offsets and returns the offset of the first one. They are durable after Sync. It
 // returns ErrTooLarge, partition.ErrReadOnly, layout.ErrDeleted, partition.ErrOffline or an error
 // of the disk. If the disk fails and the records need several segments, some of them may have been

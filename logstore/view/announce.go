@@ -63,7 +63,7 @@ func (v *View) Announce(ctx context.Context) (Size, error) {
 		next = min(next, now) // measuring may have met an open transaction
 	}
 	if v.format.Format != format.Values || !exact { // appends measure values
-		v.views.keepMeasured(!exact)
+		v.views.keepMeasured(v.format.Format, !exact)
 	}
 	if exact {
 		return Size{size, true, next}, err
@@ -198,6 +198,7 @@ var expansion = [format.Count]int64{
 	format.JSONL:   int64(len(`\u0000`)),
 	format.TSV:     int64(len(`\x00`)),
 	format.Decoded: int64(len(`\u0000`)),
+	format.Rows:    int64(len(`\u0000`)),
 }
 
 // announced returns a size for a text that isn't measured.

@@ -14,7 +14,7 @@ const (
 )
 
 // usualText is how much text is allowed for each byte of the log that may then be measured at once.
-var usualText = [format.Count]int64{format.Decoded: 4, format.JSONL: decodingCost}
+var usualText = [format.Count]int64{format.Decoded: 4, format.JSONL: decodingCost, format.Rows: 8}
 
 // errTooLong is returned if a text would take too long to measure.
 var errTooLong = errors.New("too long to measure")

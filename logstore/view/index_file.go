@@ -171,6 +171,9 @@ func (t *segmentText) formatSum(last index.TextBatch) (uint64, error) {
 		sample.Key = []byte("\ufeff") // earlier releases didn't escape it; a new format.Version would outdate all formats
 	}
 	b := t.format.AppendRecord([]byte{format.Version}, &batch.Header{}, &sample) // it may have the topic's name
+	if t.format.Format == format.Rows && t.format.SkipsUndecoded {
+		b = append(b, "skips"...)
+	}
 	if t.views.Log.ReadsCommitted() && t.views.Log.Txns.InUse() {
 		h, err := t.seg.Header(last.Position)
 		if err != nil {

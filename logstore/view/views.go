@@ -68,17 +68,23 @@ type Views struct {
 	// plain has the formats that don't depend on schemas, and decoding the others. That is replaced when a schema
 	// appears that was missing. Open readers keep the old one.
 	plain    viewSet
-	decoding atomic.Pointer[viewSet]
-	// wanted is set when somebody has looked at a view of our own log that appends don't measure. Then all
-	// views are measured in the background. measuring is set meanwhile, and grown is how many bytes were
-	// appended since.
-	wanted, measuring atomic.Bool
-	grown             atomic.Int64
+	decoding atomic.Pointer[decodingSets]
+	// wanted has the bit 1<<f once somebody has looked at a view of our own log in a format f that appends don't measure. Then
+	// such views are measured in the background. measuring is set meanwhile, and grown is how many bytes were appended since.
+	wanted    atomic.Uint32
+	measuring atomic.Bool
+	grown     atomic.Int64
 	// replaced is how many segments were cleaned or truncated since the log was opened.
 	replaced atomic.Int64
 	// watch is nil until a view is asked for its numbering. updating is full while it is opened or updated.
 	watch    atomic.Pointer[lossWatch]
 	updating chan struct{}
+}
+
+// decodingSets has the views with the same schemas.
+type decodingSets struct {
+	schemas    format.Schemas
+	json, rows viewSet
 }
 
 // viewSet has the views of all records in two formats, which are estimated from the same samples. The second format
@@ -120,7 +126,7 @@ func New(opts *Options, newLog func(partition.Observer) *partition.Log) *Views {
 	v := &Views{opts: opts, updating: make(chan struct{}, 1)}
 	v.texts.views = v
 	v.Log = newLog(&v.texts)
-	v.formatters = format.NewFormatters(v.Log.TopicPartition(), opts.Schemas)
+	v.formatters = format.NewFormatters(v.Log.TopicPartition(), opts.Schemas, opts.SkipCorrupt)
 	v.plain.init(v, v.Formatter(format.Values), v.Formatter(format.TSV))
 	return v
 }
@@ -133,22 +139,31 @@ func (v *Views) View(f format.Format) *View {
 	if !f.Decodes() {
 		return v.plain.view(f)
 	}
+	sets := v.currentSets()
+	if f == format.Rows {
+		return sets.rows.view(f)
+	}
+	return sets.json.view(f)
+}
+
+func (v *Views) currentSets() *decodingSets {
 	for {
 		old, current := v.decoding.Load(), v.Formatter(format.Decoded)
-		if old != nil && old.samples.format == current {
-			return old.view(f)
+		if old != nil && old.schemas == current.Schemas {
+			return old
 		}
-		set := new(viewSet)
-		set.init(v, current.In(format.JSONL), current)
-		if v.decoding.CompareAndSwap(old, set) {
-			return set.view(f)
+		sets := &decodingSets{schemas: current.Schemas}
+		sets.json.init(v, current.In(format.JSONL), current)
+		sets.rows.init(v, current.In(format.Rows), current.In(format.Rows))
+		if v.decoding.CompareAndSwap(old, sets) {
+			return sets
 		}
 	}
 }
 
 // isOutdated reports whether new readers get other schemas than a formatter has.
 func (v *Views) isOutdated(f format.Formatter) bool {
-	return f.Schemas != nil && f.Schemas != v.decoding.Load().samples.format.Schemas
+	return f.Schemas != nil && f.Schemas != v.decoding.Load().schemas
 }
 
 // Remaining returns how many bytes of the log are not measured in all formats.
@@ -164,8 +179,19 @@ func (v *Views) Remaining(ctx context.Context) (most int64, err error) {
 }
 
 // Measure measures the text of the log in all formats, and returns the first error. Only one of them needs a registry.
-func (v *Views) Measure(ctx context.Context) (first error) {
-	for _, f := range []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values} { // each measures the later ones, too
+func (v *Views) Measure(ctx context.Context) error { return v.measure(ctx, 1<<format.Count-1) }
+
+// measure is like Measure, for the formats with some bits, and for those that take little longer.
+func (v *Views) measure(ctx context.Context, wanted uint32) (first error) {
+	const rows = 1 << format.Rows
+	var formats []format.Format
+	if wanted&^rows != 0 {
+		formats = []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values} // each measures the later ones, too
+	}
+	if wanted&rows != 0 {
+		formats = append(formats, format.Rows)
+	}
+	for _, f := range formats {
 		_, err := v.View(f).SizeContext(ctx)
 		first = cmp.Or(first, err)
 	}
@@ -178,8 +204,10 @@ const grownBytes = measureAtOnce / decodingCost / 2
 
 // keepMeasured lets the text of our own log be measured in the background whenever the log has grown, so
 // that the views keep exact sizes. With now, it begins at once.
-func (v *Views) keepMeasured(now bool) {
-	v.wanted.Store(v.Log.Env.Own)
+func (v *Views) keepMeasured(f format.Format, now bool) {
+	if v.Log.Env.Own {
+		v.wanted.Or(1 << f)
+	}
 	if now {
 		v.measureGrown(grownBytes)
 	}
@@ -187,14 +215,15 @@ func (v *Views) keepMeasured(now bool) {
 
 // measureGrown is called when the log has grown by some bytes.
 func (v *Views) measureGrown(bytes int64) {
-	if !v.wanted.Load() || v.grown.Add(bytes) < grownBytes || !v.measuring.CompareAndSwap(false, true) {
+	if v.wanted.Load() == 0 || v.grown.Add(bytes) < grownBytes || !v.measuring.CompareAndSwap(false, true) {
 		return
 	}
 	v.grown.Store(0)
 	v.opts.Background(func(ctx context.Context) {
 		defer v.measuring.Store(false)
 		v.texts.awaitReaders(ctx)
-		if err := v.Measure(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, layout.ErrClosed) && !errors.Is(err, layout.ErrDeleted) {
+		err := v.measure(ctx, v.wanted.Load())
+		if err != nil && ctx.Err() == nil && !errors.Is(err, layout.ErrClosed) && !errors.Is(err, layout.ErrDeleted) {
 			v.Log.Env.Log.Warn("text not measured, sizes are estimated", slog.Any("cause", err))
 		}
 	})

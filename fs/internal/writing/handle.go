@@ -30,7 +30,7 @@ type Handle interface {
 	SeekEnd() (int64, bool)
 
 	// shownSize returns the size for the processes that have this open file, or false if they see that of the node.
-	shownSize() (size int64, ok bool, err error)
+	shownSize(ctx context.Context) (size int64, ok bool, err error)
 }
 
 // handle is what all kinds of Handle have in common.

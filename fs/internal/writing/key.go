@@ -79,11 +79,11 @@ func (h *key) Setlk(ctx context.Context, _ uint64, lock *fuse.FileLock, _ uint32
 }
 
 // shownSize also returns the size of the value that the file would take now.
-func (h *key) shownSize() (size int64, ok bool, err error) {
+func (h *key) shownSize(ctx context.Context) (size int64, ok bool, err error) {
 	if h.writer.hasValue.Load() {
 		return h.size.Load(), true, nil
 	}
-	_, newest, err := h.writer.newest()
+	_, newest, err := h.writer.newest(ctx)
 	return newest.size, true, err
 }
 

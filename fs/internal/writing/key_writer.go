@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"klogfs/fs/internal/kernel"
 	"klogfs/internal/source"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
@@ -46,8 +47,13 @@ type keyRecord struct {
 }
 
 // newest returns the newest record of the key, or nil.
-func (w *keyWriter) newest() (source.Record, keyRecord, error) {
-	p, r, err := w.log.FindKey(w.key)
+func (w *keyWriter) newest(request context.Context) (source.Record, keyRecord, error) {
+	var p source.Partition
+	var r source.Record
+	err := kernel.UntilTerminated(request, func(ctx context.Context) (err error) {
+		p, r, err = w.log.FindKey(ctx, w.key)
+		return err
+	})
 	if errors.Is(err, layout.ErrNoRecord) {
 		return nil, keyRecord{}, nil
 	}
@@ -130,7 +136,7 @@ func (w *keyWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 		defer w.h.file.storing.Unlock()
 		w.appended.Add(int64(n))
 		if err == nil {
-			err = w.checkSize()
+			err = w.checkSize(ctx)
 		}
 		if err != nil {
 			_ = w.Discard(err) // it only repeats the error
@@ -141,8 +147,8 @@ func (w *keyWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 }
 
 // checkSize returns an error unless the appends of all open files fit into one record. Shells would ignore that error at close(2).
-func (w *keyWriter) checkSize() error {
-	_, newest, err := w.newest()
+func (w *keyWriter) checkSize(ctx context.Context) error {
+	_, newest, err := w.newest(ctx)
 	if err != nil {
 		return err
 	}
@@ -158,13 +164,16 @@ func (w *keyWriter) checkSize() error {
 
 // rebase puts the key's newest value before the appended bytes.
 func (w *keyWriter) rebase(ctx context.Context) error {
-	r, newest, err := w.newest()
+	r, newest, err := w.newest(ctx)
 	if err != nil || newest == w.base {
 		return err
 	}
 	var value []byte
 	if newest.exists {
-		value, err = r.ReadPart(ctx, record.PartValue)
+		err = kernel.UntilTerminated(ctx, func(ctx context.Context) (err error) {
+			value, err = r.ReadPart(ctx, record.PartValue)
+			return err
+		})
 	}
 	if err != nil {
 		return err

@@ -28,14 +28,14 @@ func (h *handle) SeekEnd() (int64, bool) {
 // file must not overwrite what the one before it has written. f is the open file that go-fuse has passed to the node.
 func (all *Files) SizeFor(ctx context.Context, id, node gofs.StableAttr, f gofs.FileHandle) (size int64, ok bool, err error) {
 	if named, ok := f.(Handle); ok && kernel.Of(ctx).Seeks {
-		return named.shownSize()
+		return named.shownSize(ctx)
 	}
 	handles := all.handlesOf(id, func(h *handle) bool { return h.node.ID == node })
 	if !slices.ContainsFunc(handles, (*handle).mayShowSize) { // saves the search
 		return 0, false, nil
 	}
 	if own := handleOf(kernel.Thread(ctx), handles); own != nil {
-		return own.kind.shownSize()
+		return own.kind.shownSize(ctx)
 	}
 	return 0, false, nil
 }
@@ -62,14 +62,12 @@ func (h *handle) isKey() bool {
 	return is
 }
 
-func (h *handle) mayShowSize() bool {
-	_, ok, _ := h.shownSize()
-	return ok || h.isKey()
-}
+func (h *handle) mayShowSize() bool { return h.hasOwnSize() || h.isKey() }
 
-func (h *handle) shownSize() (size int64, ok bool, err error) {
-	size = h.size.Load()
-	return size, size > 0 && !h.idle.Load() && !h.appends.Load(), nil
+func (h *handle) hasOwnSize() bool { return h.size.Load() > 0 && !h.idle.Load() && !h.appends.Load() }
+
+func (h *handle) shownSize(context.Context) (size int64, ok bool, err error) {
+	return h.size.Load(), h.hasOwnSize(), nil
 }
 
 // isOpenIn reports whether a thread is known to have this open file.

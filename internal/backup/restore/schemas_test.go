@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
+	"klogfs/logstore/format"
 )
 
 const misread = "another schema than the backup for ID 1 in the values of pay"
@@ -180,7 +181,7 @@ func TestRegistryThatIsDown(t *testing.T) {
 	var asked atomic.Int32
 	a.Schemas.Registry = func(context.Context, schema.ID, string) (*schema.Schema, error) {
 		asked.Add(1)
-		return nil, schema.ErrUnavailable
+		return nil, format.ErrUnavailable
 	}
 	newServer(t).restore(b.closed(), a).warnsOnly("can't see the cluster's schemas")
 	if asked.Load() > 16 {

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
+	"klogfs/logstore/format"
 )
 
 // Config says where the registry is.
@@ -80,7 +81,7 @@ func (c *Client) String() string {
 }
 
 // Find returns a schema with its references, even if they are soft-deleted. It returns schema.ErrNotFound for an unknown
-// ID, and wraps that error for a missing reference. If the registry doesn't tell, the error matches schema.ErrUnavailable.
+// ID, and wraps that error for a missing reference. If the registry doesn't tell, the error matches format.ErrUnavailable.
 // A lasting problem always gives the same error text.
 //
 // It uses the cache only if the registry doesn't provide the schema, because a registry that was reset assigns the same
@@ -120,7 +121,7 @@ func (c *Client) askAndWarn(ctx context.Context, ask func(*server) error) error 
 	if ctx.Err() != nil {
 		return err
 	}
-	fails := errors.Is(err, schema.ErrUnavailable)
+	fails := errors.Is(err, format.ErrUnavailable)
 	hasFailed := c.failing.Swap(fails)
 	if fails && !hasFailed {
 		c.log.Warn("schema registry failed, trying its cache and the topic", slog.Any("cause", err))

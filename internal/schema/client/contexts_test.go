@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"klogfs/internal/schema"
+	"klogfs/logstore/format"
 )
 
 // A script is a registry with an answer for each path and subject. An answer of digits is an HTTP status.
@@ -68,7 +69,7 @@ func associate(field string, subjects ...string) string {
 func meanings(t *testing.T, c *Client, topic string) string {
 	pair, err := c.FindFor(t.Context(), one, topic)
 	if err != nil {
-		return fmt.Sprintf("unavailable: %t, %v", errors.Is(err, schema.ErrUnavailable), err)
+		return fmt.Sprintf("unavailable: %t, %v", errors.Is(err, format.ErrUnavailable), err)
 	}
 	describe := func(s *schema.Schema, err error) string {
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/base/retryafter"
 	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
+	"klogfs/logstore/format"
 )
 
 // temporaryFaults are the answers after which a request is repeated.
@@ -65,7 +66,7 @@ func TestLastingFaults(t *testing.T) {
 			failPaths(r, path, fault)
 			c := mustNew(t, Config{URLs: serve(t, r.Handler()).URL, CacheDir: t.TempDir()})
 			_, err := c.FindFor(t.Context(), schema.ID{Number: 2}, "t")
-			if !errors.Is(err, schema.ErrUnavailable) || errors.Is(err, schema.ErrNotFound) {
+			if !errors.Is(err, format.ErrUnavailable) || errors.Is(err, schema.ErrNotFound) {
 				t.Errorf("%s for %s: got %v", name, path, err)
 			}
 		}
@@ -148,7 +149,7 @@ func TestInterruptedPause(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), limit)
 				defer cancel()
 				_, err := c.Find(ctx, one)
-				if !errors.Is(err, schema.ErrUnavailable) || time.Since(begun) > limit+time.Second {
+				if !errors.Is(err, format.ErrUnavailable) || time.Since(begun) > limit+time.Second {
 					t.Errorf("got %v after %v", err, time.Since(begun))
 				}
 			})

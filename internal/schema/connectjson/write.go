@@ -43,6 +43,9 @@ func writeTyped(w *schema.Writer, n *node, v *value.Value, depth int) error {
 		return writeInt(w, n, v)
 	case (k == kindFloat || k == kindDouble) && (v.Is("NaN") || v.Is("Infinity") || v.Is("-Infinity")):
 		w.Mark()
+	case (k == kindFloat || k == kindDouble) && v.Kind == value.Number:
+		w.Real(v.Raw)
+		return nil
 	case k == kindMap && v.Kind == value.Array: // its keys aren't strings
 		pair := &node{kind: kindPair, keys: n.keys, elements: n.elements}
 		return writeChildren(w, v, depth, func(int) *node { return pair })

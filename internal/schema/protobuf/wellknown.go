@@ -173,8 +173,13 @@ func confluentDecimal(r *renderer, p *plan, m message) (bool, error) {
 var decimalText = lazy.Regexp(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
 
 func googleDecimal(r *renderer, p *plan, m message) (bool, error) {
-	if !decimalText().Match(r.bytes(p.get(m, 1))) {
+	text := r.bytes(p.get(m, 1))
+	if !decimalText().Match(text) {
 		return false, nil
+	}
+	if r.w.ForRow {
+		r.w.Real(text)
+		return true, nil
 	}
 	r.w.Mark()
 	return bare(r, p, m)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/schema"
+	"klogfs/logstore/format"
 )
 
 const (
@@ -133,7 +134,7 @@ func (all *answers) add(id schema.ID, a *answer) *answer {
 		all.size += a.schema.Size()
 	} else {
 		all.missing.Add(1)
-		all.unavailable = all.unavailable || errors.Is(a.err, schema.ErrUnavailable)
+		all.unavailable = all.unavailable || errors.Is(a.err, format.ErrUnavailable)
 	}
 	if all.frozen == nil && (all.missing.Load() == all.mostMissing || all.size > mostAsked && len(all.e.r.asked.finders) > 0) {
 		all.frozen = all.e.r.topic.known.Load()

@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/base/lru"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
+	"klogfs/logstore/format"
 )
 
 // askedMemory is how many bytes of the finders' replies are kept. A schema in use counts twice.
@@ -74,7 +75,7 @@ func (a *asked) recent(ctx context.Context, name string, id schema.ID, tp naming
 		return old
 	}
 	r := a.ask(ctx, id, tp)
-	if old.schema != nil && errors.Is(r.err, schema.ErrUnavailable) {
+	if old.schema != nil && errors.Is(r.err, format.ErrUnavailable) {
 		r = old
 	}
 	r.when = time.Now()
@@ -104,7 +105,7 @@ func (a *asked) ask(ctx context.Context, id schema.ID, tp naming.TopicPartition)
 		if err == nil {
 			return reply{schema: s}
 		}
-		if first == nil || errors.Is(err, schema.ErrUnavailable) && !errors.Is(first, schema.ErrUnavailable) {
+		if first == nil || errors.Is(err, format.ErrUnavailable) && !errors.Is(first, format.ErrUnavailable) {
 			first = err
 		}
 	}

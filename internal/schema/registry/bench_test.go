@@ -42,7 +42,7 @@ func BenchmarkDecoded(b *testing.B) {
 		{"plain", []format.ProducerRecord{{Value: []byte(order)}}},
 	} {
 		b.Run(test.topic, func(b *testing.B) {
-			f := format.NewFormatters(naming.TopicPartition{Topic: test.topic}, r).Formatter(format.Decoded)
+			f := format.NewFormatters(naming.TopicPartition{Topic: test.topic}, r, false).Formatter(format.Decoded)
 			var text []byte
 			header, record := new(batch.Header), new(batch.Record)
 			b.ReportAllocs()

@@ -18,16 +18,16 @@ const writeEnvelopes = `klogfs reads connect-json, but can't put a schema around
 var errConnectJSON = fmt.Errorf("%w: %s", format.ErrNoSchema, writeEnvelopes)
 
 // decodeConnect appends the payload of an envelope. For other data, and if it fails, it returns dst without changes.
-func (d *decoders) decodeConnect(dst, data []byte, marks *schema.Marks) ([]byte, error) {
-	if len(data) > largePayload {
+func (d *decoders) decodeConnect(dst []byte, f *field) ([]byte, error) {
+	if len(f.data) > largePayload {
 		d.large <- struct{}{}
 		defer func() { <-d.large }()
 	}
-	w := schema.Writer{Marks: marks}
-	w.Reset(dst, len(data))
-	err := d.connect.Decode(&w, data)
+	w := schema.Writer{Marks: f.marks, ForRow: f.forRow}
+	w.Reset(dst, len(f.data))
+	err := d.connect.Decode(&w, f.data)
 	if err != nil {
-		marks.DropFrom(len(dst))
+		f.marks.DropFrom(len(dst))
 		return dst, fmt.Errorf("can't be decoded as connect-json: %w", err)
 	}
 	return w.B, nil
@@ -38,7 +38,7 @@ func (e *edition) appendConnect(dst []byte, f *field) ([]byte, error) {
 	if !e.serde.ConnectJSON {
 		return dst, nil
 	}
-	text, err := e.r.decoders.decodeConnect(dst, f.data, f.marks)
+	text, err := e.r.decoders.decodeConnect(dst, f)
 	if len(text) > len(dst) {
 		f.describe("type", string(serde.ConnectJSON))
 	}
@@ -51,7 +51,7 @@ func (e *Encoder) checkPlainKey(key []byte) error {
 	if !e.serde.ConnectJSON {
 		return nil
 	}
-	payload, _ := e.r.decoders.decodeConnect(nil, key, nil) // a broken envelope is refused too
+	payload, _ := e.r.decoders.decodeConnect(nil, &field{data: key}) // a broken envelope is refused too
 	if len(payload) > 0 {
 		return nil
 	}
@@ -65,7 +65,7 @@ func (e *Encoder) checkPlainKey(key []byte) error {
 
 // withConnectAdvice adds advice to the error for a missing subject, if the topic may have envelopes.
 func (e *Encoder) withConnectAdvice(err error, c *Choice) error {
-	if !e.serde.ConnectJSON || c.hasSchema() || errors.Is(err, schema.ErrUnavailable) {
+	if !e.serde.ConnectJSON || c.hasSchema() || errors.Is(err, format.ErrUnavailable) {
 		return err
 	}
 	return fmt.Errorf("%w (for another format: %w)", errConnectJSON, err)
@@ -73,6 +73,6 @@ func (e *Encoder) withConnectAdvice(err error, c *Choice) error {
 
 // connectDisagrees is like disagrees, for a side that is an envelope.
 func (e *Encoder) connectDisagrees(s *side, data, decoded []byte) bool {
-	payload, _ := e.r.decoders.decodeConnect(nil, data, nil) // a record that can't be decoded is copied all the same
+	payload, _ := e.r.decoders.decodeConnect(nil, &field{data: data}) // a record that can't be decoded is copied all the same
 	return textDisagrees(s, payload, decoded)
 }

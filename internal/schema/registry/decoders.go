@@ -53,9 +53,10 @@ type payload struct {
 	isJSON, debezium bool
 	// isGlue is set if the payload must still begin with Glue's header.
 	isGlue bool
-	// about and marks are as in a field.
-	about *[]byte
-	marks *schema.Marks
+	// about, marks and forRow are as in a field.
+	about  *[]byte
+	marks  *schema.Marks
+	forRow bool
 	// doubt is set by decode, as in a schema.Writer.
 	doubt string
 }
@@ -86,6 +87,7 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	w.Reset(dst, len(p.Data))
 	w.Debezium, w.Variant.Message, w.Variant.Branches = p.debezium, p.message, w.Variant.Branches[:0]
 	w.Marks = p.marks
+	w.ForRow = p.forRow
 	err := decoder.Decode(w, p.Payload)
 	if err == nil {
 		err = w.Err()

@@ -52,7 +52,7 @@ func (e *Encoder) judgeHeaderless() error {
 	}
 	for _, id := range newest.IDs {
 		_, err := e.r.findFor(id, e.tp, false) // plain Avro may only look as if it had one
-		if err == nil || errors.Is(err, schema.ErrUnavailable) {
+		if err == nil || errors.Is(err, format.ErrUnavailable) {
 			return fmt.Errorf("--decode writes no registry's header, but the topic has the subject %s, and its newest values have the schema ID %s; "+
 				"to write them with one, leave out --decode for this topic, or give klogfs produce --value-schema %[1]s", subject, id)
 		}

@@ -55,7 +55,7 @@ func (e *Encoder) lookUp(name schemaName, mayLack bool) (*answer, error) {
 	s, err := e.r.findFor(id, e.tp, name.side == keySide)
 	s, err = e.r.shown.only(e.r.ctx, id, e.tp, s, err)
 	a := newAnswer(id, s, err)
-	if a.err != nil && name.id == id && !errors.Is(a.err, schema.ErrUnavailable) {
+	if a.err != nil && name.id == id && !errors.Is(a.err, format.ErrUnavailable) {
 		return nil, fmt.Errorf("%w; if the ID is from another registry, name a subject with --%s-schema, or remove it from decoded.%s", a.err, name.side.name, name.side.about)
 	}
 	return a, a.err

@@ -6,6 +6,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
+	"klogfs/logstore/format"
 )
 
 // A side is the key or the value of records.
@@ -28,6 +29,8 @@ type field struct {
 	about *[]byte
 	// marks is nil, or gets the positions of the strings that stand for numbers or times.
 	marks *schema.Marks
+	// forRow is as in a schema.Writer.
+	forRow bool
 }
 
 // HasID implements format.Schemas.
@@ -50,7 +53,7 @@ func (e *edition) CheckValue(r *batch.Record) error {
 		return nil
 	}
 	_, err := e.AppendValue(nil, r)
-	if errors.Is(err, schema.ErrUnavailable) {
+	if errors.Is(err, format.ErrUnavailable) {
 		return schema.Unavailable(errors.New(err.Error()))
 	}
 	return nil
@@ -66,7 +69,7 @@ func (e *edition) mayWaitForSchema(r *batch.Record) bool {
 		return e.serde.Apicurio != "" || schema.Split(r, r.Value, valueSide.header, &p.Payload) != nil
 	}
 	a := e.locate(&field{side: valueSide, r: r, data: r.Value}, &e.values, &p)
-	return a != nil && errors.Is(a.err, schema.ErrUnavailable)
+	return a != nil && errors.Is(a.err, format.ErrUnavailable)
 }
 
 // AppendKey implements format.Schemas.
@@ -77,6 +80,14 @@ func (e *edition) AppendKey(dst []byte, r *batch.Record) ([]byte, error) {
 // AppendValue implements format.Schemas.
 func (e *edition) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
 	return e.MarkValue(dst, nil, r)
+}
+
+// AppendColumn implements format.Schemas.
+func (e *edition) AppendColumn(dst []byte, r *batch.Record, isKey bool) ([]byte, error) {
+	if isKey {
+		return e.appendKey(dst, &field{side: keySide, r: r, data: r.Key, forRow: true})
+	}
+	return e.appendField(dst, &field{side: valueSide, r: r, data: r.Value, forRow: true}, &e.values, e.serde.Value)
 }
 
 // MarkKey implements schema.Marker.
@@ -139,7 +150,7 @@ func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.
 		f.describe("type", string(number))
 		return w.B, nil
 	}
-	p := payload{debezium: e.serde.Debezium, about: f.about, marks: f.marks}
+	p := payload{debezium: e.serde.Debezium, about: f.about, marks: f.marks, forRow: f.forRow}
 	if from.file != nil && f.data != nil && !f.hasIDHeader() {
 		return e.appendByFile(dst, f, from, &p)
 	}
@@ -147,7 +158,7 @@ func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.
 	if a == nil {
 		return e.appendConnect(dst, f)
 	}
-	mayBeNumber := f.side == keySide && isLong(f.data, &p.Payload) && !errors.Is(a.err, schema.ErrUnavailable)
+	mayBeNumber := f.side == keySide && isLong(f.data, &p.Payload) && !errors.Is(a.err, format.ErrUnavailable)
 	if mayBeNumber && a.err == nil && a.schema.Foreign { // it could only fit by chance
 		return dst, nil
 	}

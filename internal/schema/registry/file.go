@@ -57,7 +57,7 @@ func (e *edition) appendByFile(dst []byte, f *field, from *answers, p *payload) 
 	if wire != nil {
 		own, unchecked = from.ownSchemaOf(wire)
 	}
-	if errors.Is(unchecked, schema.ErrUnavailable) && isSmall(wire.Parse()) { // the file could fit by chance
+	if errors.Is(unchecked, format.ErrUnavailable) && isSmall(wire.Parse()) { // the file could fit by chance
 		return dst, fmt.Errorf("it may begin with a registry's header, which can't be checked: %w", unchecked)
 	}
 	if own != nil {

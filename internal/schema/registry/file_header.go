@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"klogfs/internal/schema"
+	"klogfs/logstore/format"
 )
 
 // The five bytes of a registry's header can pass for fields of plain Avro. This file tells the two apart for a topic with a file.
@@ -42,7 +43,7 @@ func (all *answers) hasNewVersion() bool {
 		return false
 	}
 	now := all.askLatest()
-	return now.err == nil && (now.id != known.id || errors.Is(known.err, schema.ErrUnavailable))
+	return now.err == nil && (now.id != known.id || errors.Is(known.err, format.ErrUnavailable))
 }
 
 // isOwn reports whether a subject of the topic has a schema, if that can matter for the text.
@@ -64,7 +65,7 @@ func (all *answers) ownSchemaOf(wire schema.WireID) (*answer, error) {
 		return nil, latest.err
 	}
 	switch a := all.of(wire); {
-	case errors.Is(a.err, schema.ErrUnavailable), errors.Is(a.err, errNotAsked):
+	case errors.Is(a.err, format.ErrUnavailable), errors.Is(a.err, errNotAsked):
 		return nil, a.err
 	case a.err == nil && (id.Number == 0 || id.Number == latest.id || all.isOwn(a.schema)): // no GUID matches by chance
 		return a, nil

@@ -48,7 +48,7 @@ func FuzzRecord(f *testing.F) {
 		}), &recs))
 		for _, in := range []format.Format{format.Decoded, format.JSONL} {
 			formatter := func() format.Formatter {
-				return format.NewFormatters(naming.TopicPartition{Topic: "t"}, r).Formatter(in)
+				return format.NewFormatters(naming.TopicPartition{Topic: "t"}, r, false).Formatter(in)
 			}
 			var sizes format.Sizes
 			must(t, sizes.AddRecords(formatter(), &recs))

@@ -113,7 +113,7 @@ func (r *Registry) Find(id schema.ID, tp naming.TopicPartition) (*schema.Schema,
 	values.Schema, values.Err = r.find(id, tp, false, known)
 	keys.Schema, keys.Err = r.find(id, tp, true, known)
 	for _, err := range []error{values.Err, keys.Err} {
-		if errors.Is(err, schema.ErrUnavailable) { // a pair would keep only its text
+		if errors.Is(err, format.ErrUnavailable) { // a pair would keep only its text
 			return nil, err
 		}
 	}
@@ -148,7 +148,7 @@ func (r *Registry) find(id schema.ID, tp naming.TopicPartition, keys bool, known
 	if err == nil {
 		return s, nil
 	}
-	if r.opts.LastResort != nil && errors.Is(first, schema.ErrUnavailable) {
+	if r.opts.LastResort != nil && errors.Is(first, format.ErrUnavailable) {
 		if s = r.opts.LastResort(id, tp.Topic); s != nil {
 			return s.For(keys)
 		}

@@ -15,13 +15,18 @@ import (
 // saved is what the lengths of a partition's text depend on.
 type saved struct {
 	// Program is a checksum of the version of klogfs and its libraries, whose error messages are part of the text.
-	Program string        `json:"program,omitzero"`
-	Keys    savedAnswers  `json:"keys,omitzero"`
-	Values  savedAnswers  `json:"values,omitzero"`
-	Serde   serde.Options `json:"serde,omitzero"`
+	Program string `json:"program,omitzero"`
+	// Text is textVersion, if Program is set.
+	Text   int           `json:"text,omitzero"`
+	Keys   savedAnswers  `json:"keys,omitzero"`
+	Values savedAnswers  `json:"values,omitzero"`
+	Serde  serde.Options `json:"serde,omitzero"`
 	// Files has the checksums of the schemas that Serde names.
 	Files string `json:"files,omitzero"`
 }
+
+// textVersion must be raised if values get other JSON. Views with schemas then get new inode numbers.
+const textVersion = 1
 
 type savedAnswers struct {
 	// Found and Missing have the checksum of each answer by its ID.
@@ -47,6 +52,7 @@ func (e *edition) Save() string {
 	s := saved{Keys: e.keys.save(), Values: e.values.save(), Serde: e.serde, Files: e.fileSums()}
 	if e.inUse.Load() || s.hasMissing() || e.serde != (serde.Options{}) {
 		s.Program = program()
+		s.Text = textVersion
 	}
 	text, _ := json.Marshal(s) // it has only strings
 	return string(text)
@@ -59,10 +65,15 @@ func (e *edition) Confirm(answers string) bool {
 		e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
 }
 
-// Matches is like Confirm, but also accepts the answers of another release. An upgrade must not give views new inode numbers.
+// Matches is like Confirm, but also accepts the answers of another release with the same text. An upgrade must not give such
+// views new inode numbers.
 func (e *edition) Matches(answers string) bool {
 	var s saved
-	return json.Unmarshal([]byte(answers), &s) == nil && e.hasOptionsOf(&s) && e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
+	if json.Unmarshal([]byte(answers), &s) != nil {
+		return false
+	}
+	wasDecoded := len(s.Keys.Found)+len(s.Values.Found) > 0 || s.Serde != (serde.Options{})
+	return (!wasDecoded || s.Text == textVersion) && e.hasOptionsOf(&s) && e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
 }
 
 func (e *edition) hasOptionsOf(s *saved) bool { return s.Serde == e.serde && s.Files == e.fileSums() }

@@ -9,6 +9,7 @@ import (
 
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/schema"
+	"klogfs/logstore/format"
 )
 
 // Shown limits the schemas that users can ask for to those of some topics: the versions of their subjects, and whatever their
@@ -43,7 +44,7 @@ func (s *Shown) hasSubject(ctx context.Context, subject string) bool {
 
 // only returns the result of looking up an ID for a partition, or an error that doesn't tell whether the ID exists.
 func (s *Shown) only(ctx context.Context, id schema.ID, tp naming.TopicPartition, found *schema.Schema, err error) (*schema.Schema, error) {
-	if s == nil || errors.Is(err, schema.ErrUnavailable) || err == nil && found.Owners.IsCertain {
+	if s == nil || errors.Is(err, format.ErrUnavailable) || err == nil && found.Owners.IsCertain {
 		return found, err
 	}
 	isKnown := func() bool {

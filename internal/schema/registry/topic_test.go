@@ -168,7 +168,7 @@ func TestFailingTopic(t *testing.T) {
 			checkFind(t, r, 1, "t", "one")
 		}
 		_, err := r.Find(schema.ID{Number: 2}, naming.TopicPartition{Topic: "t"})
-		if !errors.Is(err, schema.ErrUnavailable) {
+		if !errors.Is(err, format.ErrUnavailable) {
 			t.Errorf("a search would take %q for a schema that doesn't exist", err)
 		}
 		if n := failures.Load(); n != 1 {

@@ -188,7 +188,7 @@ func (f *follower) run(ctx context.Context) error {
 // explainEIO says why the next record can't be read. If its JSON can be, it only lacks its schema.
 func (f *follower) explainEIO(err error) error {
 	var record struct{ Decoded struct{ Error string } }
-	isWhole := f.Format == format.Decoded && tree.ReadJSON(f.recordPath(f.next), &record) == nil
+	isWhole := (f.Format == format.Decoded || f.Format == format.Rows) && tree.ReadJSON(f.recordPath(f.next), &record) == nil
 	if isWhole && record.Decoded.Error != "" {
 		return fmt.Errorf("it can't be decoded now: %s: when the schemas can be read again, continue with --from %d",
 			usertext.Escape(record.Decoded.Error), f.next)

@@ -29,4 +29,5 @@
 //	cache.go      a piece, and the cache of those that were used last
 //	read.go       reading at a position; reader.go: an open file; follower.go: only new records
 //	size.go       the estimated and the exact size, and the numbering
+//	latest.go     a text of each key's newest record, which has only one round
 package topictext

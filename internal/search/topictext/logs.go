@@ -32,6 +32,8 @@ type log struct {
 	// The selected records are from the offset from up to to, if isResolved is set.
 	from, to   int64
 	isResolved bool
+	// latest is nil unless the text has a state.
+	latest *search.OffsetSet
 }
 
 // offsets has an offset for each log of a text. It lacks those that were added later. Nobody changes it once it is shared.
@@ -76,6 +78,9 @@ func (t *Text) ModTime() time.Time {
 
 // refresh takes a snapshot, and so finds the records and the partitions that are new.
 func (t *Text) refresh(ctx context.Context, isOpening bool) error {
+	if t.state != nil {
+		return nil
+	}
 	if err := t.all.AwaitWriters(ctx, t.topic()); err != nil {
 		return err
 	}
@@ -214,7 +219,7 @@ func (t *Text) ranges(ctx context.Context, from, to offsets) ([]search.Range, er
 	isOnce := t.index.end == 0 && !t.size.isTold // most programs that need no size read straight through, and caching takes time
 	for i := range all {
 		l := &t.logs[i]
-		all[i] = search.Range{Format: l.format, From: max(from.of(i), l.from), To: min(to[i], l.to)}
+		all[i] = search.Range{Format: l.format, From: max(from.of(i), l.from), To: min(to[i], l.to), Only: l.latest}
 		if all[i].From < all[i].To {
 			all[i].Log = t.all.Source.NewReader(l.Partition, !isOnce)
 			isEmpty = false
@@ -230,6 +235,9 @@ func (t *Text) ranges(ctx context.Context, from, to offsets) ([]search.Range, er
 // when the context ends. It also calls grown for an error, because the reader must come across it, and then goes on.
 func (t *Text) Watch(ctx context.Context, grown func()) {
 	const failed = -1
+	if t.isLatest {
+		return
+	}
 	latest := t.latest.Load()
 	var last int64
 	for _, end := range latest.ends {

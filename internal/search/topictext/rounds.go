@@ -57,6 +57,9 @@ func (t *Text) endRound() {
 // read or measured.
 func (t *Text) lowerEnds(ctx context.Context) error {
 	t.stopMerge()
+	if t.isLatest {
+		return errChanged
+	}
 	for i := range t.logs {
 		t.logs[i].End = min(t.logs[i].End, max(t.index.next.from.of(i), t.size.ends.of(i)))
 	}

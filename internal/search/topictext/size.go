@@ -89,7 +89,7 @@ func (t *Text) guess(offsets, bytes int64) int64 {
 		// These are bytes for each record.
 		usualRecord = 100 // in a log of unknown size
 		framing     = 8   // in a batch
-		fields      = 150 // in its JSON, beside the data
+		fields      = 120 // in its JSON, beside the data
 	)
 	data := cmp.Or(bytes, usualRecord*offsets) - framing*offsets
 	for _, l := range t.logs {
@@ -98,7 +98,7 @@ func (t *Text) guess(offsets, bytes int64) int64 {
 		}
 	}
 	data = max(data, offsets)
-	if t.format == format.JSONL {
+	if t.format == format.JSONL || t.format == format.Rows {
 		return data + fields*offsets
 	}
 	return data + offsets
@@ -112,6 +112,9 @@ func (t *Text) Unmeasured(ctx context.Context, most int64) (int64, error) {
 	defer t.unlock()
 	if t.size.isExact {
 		return 0, nil
+	}
+	if t.isLatest {
+		return t.unmeasuredState(ctx, most)
 	}
 	bytes, err := t.unmeasuredLogs(ctx, most)
 	if err != nil || t.canAddUp() {
@@ -165,6 +168,9 @@ func (t *Text) measure(ctx context.Context) (bytes int64, err error) {
 	if err := t.refreshUnlessJustDone(ctx); err != nil {
 		return 0, err
 	}
+	if err := t.fixState(ctx); err != nil {
+		return 0, err
+	}
 	bytes, err = t.count(ctx, t.canAddUp())
 	for errors.Is(err, partition.ErrEndFell) {
 		if err = t.lowerEnds(ctx); err == nil {
@@ -187,6 +193,8 @@ func (t *Text) count(ctx context.Context, addsUp bool) (int64, error) {
 	switch {
 	case t.size.isExact:
 		return t.countOn(ctx, t.size.bytes, t.size.ends)
+	case t.isLatest:
+		return t.countState(ctx)
 	case addsUp:
 		return t.addUp(ctx)
 	}

@@ -9,6 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
+	"klogfs/internal/base/lru"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/logstore/format"
@@ -29,6 +32,8 @@ type Options struct {
 	Grace *time.Duration
 	// AwaitWriters is called before each snapshot of a topic.
 	AwaitWriters func(ctx context.Context, topic string) error
+	// WarnOfLatest is told what the state of a topic leaves out.
+	WarnOfLatest func(topic string, warning error)
 	Log          *slog.Logger
 }
 
@@ -42,11 +47,17 @@ type Texts struct {
 	opened atomic.Int64
 	// damaged has the IDs of the first partitions of the topics in which a merge has skipped damage.
 	damaged sync.Map
+	// states has the last one of each topic, by the ID of its first partition. walks limits how many are being found.
+	states lru.Cache[uint32, *state]
+	walks  *semaphore.Weighted
 }
 
 // New returns the texts of a mount.
 func New(opts Options) *Texts {
-	return &Texts{Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache(), scheduler: newScheduler()}
+	return &Texts{
+		Options: opts, budget: search.NewBudget(search.DefaultMemory), cache: newCache(), scheduler: newScheduler(),
+		states: lru.NewShared[uint32, *state](statesMemory), walks: semaphore.NewWeighted(mostWalks),
+	}
 }
 
 // shareOf returns how much of some memory each open text may use.
@@ -58,6 +69,8 @@ type Text struct {
 	first  source.Partition
 	format format.Format
 	times  view.Selection
+	// isLatest is set if it has only the newest record of each key.
+	isLatest bool
 	// latest is nil until the first snapshot.
 	latest atomic.Pointer[snapshot]
 	// numbering is 0 until somebody asks for it.
@@ -70,8 +83,10 @@ type Text struct {
 	isClosed      bool
 	logs          []log
 	firstSnapshot *snapshot
-	size          size
-	index         index
+	// state is nil until a text with isLatest is opened or measured.
+	state *state
+	size  size
+	index index
 	// roundEnds are those that the index hasn't reached.
 	roundEnds []roundEnd
 	// merge is nil unless one runs. idle stops it if lastRead is long ago.
@@ -118,6 +133,9 @@ func (t *Text) open(ctx context.Context) error {
 	err := t.refresh(ctx, true)
 	if errors.Is(err, source.ErrTimeout) && t.readers > 0 { // tail -F would take the file for gone, and then start over
 		err = nil
+	}
+	if err == nil {
+		err = t.fixState(ctx)
 	}
 	if err != nil {
 		return err

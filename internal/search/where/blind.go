@@ -12,6 +12,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
+	"klogfs/logstore/format"
 )
 
 // warnOfBinary is called for a key or value that isn't decoded, after its text was made.
@@ -33,7 +34,7 @@ func (in *input) warnOfBinary(r *batch.Record, raw []byte, s *shape) {
 // withDecodeAdvice adds advice to the error for a missing schema, because plain Avro can begin like an ID.
 func withDecodeAdvice(err error) error {
 	_, isMissing := err.(schema.LookupError) //nolint:errorlint // it is wrapped if the user has given a file already
-	if !isMissing || errors.Is(err, schema.ErrUnavailable) {
+	if !isMissing || errors.Is(err, format.ErrUnavailable) {
 		return err
 	}
 	return fmt.Errorf("%w; if the data has no registry's header, name its format with --decode", err)

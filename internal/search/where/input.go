@@ -2,9 +2,7 @@ package where
 
 import (
 	"bytes"
-	"encoding/base64"
 	"fmt"
-	"unicode/utf8"
 
 	"klogfs/batch"
 	"klogfs/internal/schema"
@@ -81,7 +79,7 @@ func (in *input) build(r *batch.Record) (_ any, err error) {
 		case "value":
 			object[f.name], err = in.field(r, r.Value, f)
 		case "headers":
-			object[f.name] = in.headers(r)
+			object[f.name] = in.headers(r, f)
 		case "topic":
 			object[f.name] = in.format.Topic
 		case "partition":
@@ -138,18 +136,11 @@ func (in *input) decode(r *batch.Record, isKey bool) ([]byte, error) {
 	return marker.MarkValue(in.text, &in.marks, r)
 }
 
-func (in *input) headers(r *batch.Record) map[string]any {
-	all := map[string]any{}
-	for name, value := range r.Headers() {
-		in.size += len(name) + len(value)
-		switch {
-		case value == nil:
-			all[string(name)] = nil
-		case utf8.Valid(value):
-			all[string(name)] = string(value)
-		default:
-			all[string(name)] = map[string]any{"base64": base64.StdEncoding.EncodeToString(value)}
-		}
-	}
-	return all
+// headers returns the headers as the format rows shows them.
+func (in *input) headers(r *batch.Record, s *shape) any {
+	in.text = format.AppendHeaders(in.text[:0], r)
+	in.text = append(in.text, '\n')
+	in.size += len(in.text)
+	p := parser{text: in.text}
+	return p.value(s)
 }

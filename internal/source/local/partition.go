@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/keys"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/record"
@@ -51,7 +52,14 @@ func (t localTopic) AwaitKeys(ctx context.Context) error {
 
 func (t localTopic) Partitions() []source.Partition { return localPartitions(t.TopicLog.Partitions()) }
 
-func (t localTopic) FindKey(key []byte) (source.Partition, source.Record, error) {
+func (t localTopic) Compacted() (is, isKnown bool) { return t.TopicLog.Compacted(), true }
+func (localTopic) AwaitPolicy(context.Context)     {}
+
+func (t localTopic) Keys(context.Context) (*keys.List, error) { return t.TopicLog.Keys() }
+
+func (t localTopic) DeleteKey(_ context.Context, key []byte) error { return t.TopicLog.DeleteKey(key) }
+
+func (t localTopic) FindKey(_ context.Context, key []byte) (source.Partition, source.Record, error) {
 	p, l, err := t.TopicLog.FindKey(key)
 	return localPartition{p}, localRecord{l}, err
 }

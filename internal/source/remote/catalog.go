@@ -83,6 +83,8 @@ type Topic struct {
 	timing *semaphore.Weighted
 	timed  *Partition
 
+	keys topicKeys
+
 	choosing sync.Mutex
 	keyless  produce.Sticky
 }
@@ -210,6 +212,7 @@ func (s *Store) update(name string, found cluster.Topic, asked time.Time) {
 	if t == nil {
 		t = &Topic{s: s, name: name, id: found.ID, incarnation: cmp.Or(found.ID, layout.NewUUID()), timing: semaphore.NewWeighted(1)}
 		t.batchBytes.Store(mostBatchBytes)
+		t.keys.turn = semaphore.NewWeighted(1)
 		c.topics[name] = t
 	}
 	t.checked.Touch(asked)

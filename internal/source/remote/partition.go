@@ -95,7 +95,7 @@ func newPartition(t *Topic, number int32, id uint32) *Partition {
 	p := &Partition{s: t.s, topic: t, tp: naming.TopicPartition{Topic: t.name, Partition: number}, id: id, leader: cluster.Leader{ID: -1, Epoch: -1}}
 	p.log = logState{epoch: -1, truncation: &partition.Truncation{}}
 	p.savedHistory = sync.OnceValue(p.readHistory)
-	p.Formatters = format.NewFormatters(p.tp, t.s.opts.Schemas)
+	p.Formatters = format.NewFormatters(p.tp, t.s.opts.Schemas, t.s.opts.SkipCorrupt)
 	p.producer.p = p
 	p.producer.sequence.trace.from = unknownOffset
 	return p

@@ -24,6 +24,8 @@ type Record struct {
 	offset, timestamp int64
 	sizes             [record.PartJSON + 1]int64
 	json              format.Formatter
+	// isOfKey is set if it may be behind an open transaction.
+	isOfKey bool
 }
 
 func (p *Partition) noRecord(offset int64) error {
@@ -90,17 +92,37 @@ func (p *Partition) Locate(ctx context.Context, offset int64) (source.Record, er
 }
 
 func (p *Partition) locateIn(ctx context.Context, c extent, offset int64) (source.Record, error) {
-	found := &Record{p: p, offset: offset, json: format.Formatter{Format: format.JSONL, TopicPartition: p.tp}}
-	err := found.visit(ctx, c, func(h *batch.Header, r *batch.Record) {
-		found.timestamp = r.Timestamp
-		found.sizes[record.PartValue], found.sizes[record.PartKey] = int64(len(r.Value)), int64(len(r.Key))
-		found.sizes[record.PartJSON] = found.json.Size(h, r)
-	})
-	if err != nil {
+	found := p.newRecord(offset)
+	if err := found.describe(ctx, c); err != nil {
 		return nil, err
 	}
-	p.s.located.Add(p.id, c, int64(cap(c.batches)))
 	return found, nil
+}
+
+func (p *Partition) newRecord(offset int64) *Record {
+	return &Record{p: p, offset: offset, json: format.Formatter{Format: format.JSONL, TopicPartition: p.tp}}
+}
+
+// describe sets the timestamp and the sizes from an extent, and keeps that for the next read.
+func (r *Record) describe(ctx context.Context, c extent) error {
+	err := r.visit(ctx, c, func(h *batch.Header, found *batch.Record) {
+		r.timestamp = found.Timestamp
+		r.sizes[record.PartValue] = int64(len(found.Value))
+		r.sizes[record.PartKey] = int64(len(found.Key))
+		r.sizes[record.PartJSON] = r.json.Size(h, found)
+	})
+	if err == nil {
+		r.p.s.located.Add(r.p.id, c, int64(cap(c.batches)))
+	}
+	return err
+}
+
+// fetch returns an extent with the record's offset.
+func (r *Record) fetch(ctx context.Context) (extent, error) {
+	if r.isOfKey && r.offset >= r.p.state().end {
+		return r.p.readUncommitted(ctx, r.offset)
+	}
+	return r.p.read(ctx, r.offset, 1)
 }
 
 // visit calls f with the record, which must be in an extent.
@@ -119,7 +141,7 @@ func (r *Record) visit(ctx context.Context, c extent, f func(*batch.Header, *bat
 func (r *Record) read(ctx context.Context, f func(*batch.Header, *batch.Record)) (err error) {
 	c, ok := r.p.s.located.Get(r.p.id)
 	if !ok || !c.has(r.offset) {
-		if c, err = r.p.read(ctx, r.offset, 1); err != nil {
+		if c, err = r.fetch(ctx); err != nil {
 			return err
 		}
 	}

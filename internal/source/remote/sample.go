@@ -115,7 +115,7 @@ func (x *index) textSize(ctx context.Context, c extent) (float64, error) {
 }
 
 // leastPerByte is the text for a byte of the log that is assumed even if the samples have less.
-var leastPerByte = [format.Count]float64{format.Values: 1, format.JSONL: 2, format.TSV: 1, format.Decoded: 1}
+var leastPerByte = [format.Count]float64{format.Values: 1, format.JSONL: 2, format.TSV: 1, format.Decoded: 1, format.Rows: 2}
 
 // estimate returns a length that the text of some offsets hardly exceeds. Records can be much larger than the few
 // samples, so it also goes by the size of the log, if the user may know it.

@@ -130,10 +130,10 @@ func TestRegistryIsAway(t *testing.T) {
 	s.Add(value(1, "v"))
 	s.Add(format.ProducerRecord{Value: []byte("123456789")})
 	r := s.open(format.Decoded, 0)
-	if size, err := r.SizeContext(t.Context()); !errors.Is(err, schema.ErrUnavailable) {
+	if size, err := r.SizeContext(t.Context()); !errors.Is(err, format.ErrUnavailable) {
 		t.Errorf("the size is %d, %v", size, err)
 	}
-	if text, _, err := r.ReadText(t.Context(), 0, 100); !errors.Is(err, schema.ErrUnavailable) {
+	if text, _, err := r.ReadText(t.Context(), 0, 100); !errors.Is(err, format.ErrUnavailable) {
 		t.Errorf("read %q, %v", text, err)
 	}
 	s.check(s.open(format.Decoded, 1), "123456789\n")

@@ -21,6 +21,7 @@ import (
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
+	"klogfs/logstore/keys"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
 )
@@ -53,6 +54,10 @@ type Store struct {
 	// nextRoom is for fetchNext.
 	nextRoom     *semaphore.Weighted
 	searchWindow *searchWindow
+	// keyed has each *Topic with indexes of keys. They share keyBudget.
+	keyed        sync.Map
+	keyBudget    *keys.Budget
+	keysIdleTime time.Duration
 
 	fetches, fetchedBytes, producedBatches atomic.Int64
 	// searchedBytes is the total for the trafficShare of each fetcher.
@@ -96,6 +101,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		catalog: catalog{peers: cluster.NewPeers(client.Seeds()), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
 		indexes: lru.NewShared[indexKey, *index](indexesMemory), located: lru.NewShared[uint32, extent](locatedMemory),
 		nextRoom: semaphore.NewWeighted(nextMemory), searchWindow: newSearchWindow(),
+		keyBudget: keys.NewBudget(cmp.Or(opts.KeyMemory, keyMemory), nil, ""), keysIdleTime: keysIdleTime,
 	}
 	s.fetchRoom.left.Store(fetchMemory)
 	s.decodeRoom.left.Store(min(decodePerCore*int64(runtime.GOMAXPROCS(0)), opts.DecodeBudget/8))

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"klogfs/batch"
@@ -17,9 +18,7 @@ func (s *Store) endsAndWaiting(ctx context.Context, parts []*Partition) []tree.E
 	}
 	var watermarks []Log
 	var asking sync.WaitGroup
-	asking.Go(func() {
-		watermarks = askLeaders(ctx, parts, false, func(ctx context.Context, l *leaderLogs) { _ = s.askLogEnds(ctx, l) }) // each has the error
-	})
+	asking.Go(func() { watermarks = s.watermarks(ctx, parts) })
 	ends := s.ends(ctx, parts)
 	asking.Wait()
 	var behind []*Partition
@@ -41,6 +40,47 @@ func (s *Store) endsAndWaiting(ctx context.Context, parts []*Partition) []tree.E
 		ends[indexes[n]] = end
 	}
 	return ends
+}
+
+// watermarks returns the high watermarks of some partitions.
+func (s *Store) watermarks(ctx context.Context, parts []*Partition) []Log {
+	return askLeaders(ctx, parts, false, func(ctx context.Context, l *leaderLogs) { _ = s.askLogEnds(ctx, l) }) // each has the error
+}
+
+// fetchUncommitted returns about maxBytes of batches as they are, from an offset on that is below the high watermark. It returns at
+// least one, and leaves the state of the log alone.
+func (p *Partition) fetchUncommitted(ctx context.Context, offset int64, maxBytes int) (batches []byte, err error) {
+	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) error {
+		r.Committed = false
+		f, err := p.s.fetchFrom(ctx, r, offset, maxBytes, awaitExisting)
+		batches = f.Batches
+		if err == nil && offsetAfter(batches) <= offset {
+			return errNoRecords(r)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("fetch offset %d of %s: %w", offset, p.Name(), err)
+	}
+	return batches, nil
+}
+
+// offsetAfter returns the offset after the last of some batches, or 0.
+func offsetAfter(batches []byte) (end int64) {
+	for h := range batch.All(batches) {
+		end = h.NextOffset()
+	}
+	return end
+}
+
+// readUncommitted is a readFunc for offsets behind an open transaction. Its extent also has records that don't count.
+func (p *Partition) readUncommitted(ctx context.Context, offset int64) (extent, error) {
+	batches, err := p.fetchUncommitted(ctx, offset, leastKeyFetch)
+	if err != nil {
+		return extent{}, err
+	}
+	c, _, err := newExtent(offset, cluster.Fetched{Batches: batches})
+	return c, err
 }
 
 // OpenSince implements fetched.Fetcher.

@@ -30,7 +30,11 @@ func (s *Store) topicBounds(ctx context.Context, name string, _, isOpening bool)
 	refreshes := isOpening
 	err = s.retry(ctx, func(ctx context.Context) error {
 		parts = t.partitions()
-		err := t.askBounds(ctx, parts, refreshes)
+		ask := s.updateEnds
+		if refreshes {
+			ask = s.surveyLeader // it also asks for the sizes
+		}
+		err := t.askBounds(ctx, parts, ask, refreshes)
 		refreshes = true // finds new leaders for the next attempt
 		return err
 	})
@@ -42,13 +46,11 @@ func (s *Store) topicBounds(ctx context.Context, name string, _, isOpening bool)
 	return all, err
 }
 
-// askBounds tells the partitions where their logs start and end, in one round trip. If refreshes is set, it also asks for their
-// sizes, and makes sure that the topic has no others.
-func (t *Topic) askBounds(ctx context.Context, parts []*Partition, refreshes bool) error {
+// askBounds tells the partitions where their logs start and end, in one round trip. If refreshes is set, it also makes sure that
+// the topic has no others.
+func (t *Topic) askBounds(ctx context.Context, parts []*Partition, ask func(context.Context, *leaderLogs), refreshes bool) error {
 	var metadata errgroup.Group
-	ask := t.s.updateEnds
 	if refreshes {
-		ask = t.s.surveyLeader
 		metadata.Go(func() error { return t.s.refresh(ctx, []string{t.name}) })
 	}
 	logs := askLeaders(ctx, parts, t.s.ReadsCommitted(), ask)

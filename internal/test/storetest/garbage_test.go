@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -193,9 +194,13 @@ func listEverything(s *logstore.Store, p *logstore.Partition) string {
 	if err != nil {
 		return err.Error()
 	}
-	keys := topic.Keys()
+	keys, err := topic.Keys()
+	if err != nil {
+		return "" // an error is a right answer to garbage
+	}
 	defer keys.Close()
-	for keys.Next() {
+	for more := true; more; {
+		more, _ = keys.Next(context.Background())
 	}
 	return ""
 }

@@ -20,9 +20,19 @@ func TopicLog(tb testing.TB, s *logstore.Store, name string) *logstore.TopicLog 
 func ListKeys(tb testing.TB, log *logstore.TopicLog) map[string]string {
 	tb.Helper()
 	listed := map[string]string{}
-	l := log.Keys()
+	l, err := log.Keys()
+	if err != nil {
+		tb.Fatal(err)
+	}
 	defer l.Close()
-	for l.Next() {
+	for {
+		more, err := l.Next(tb.Context())
+		if err != nil {
+			tb.Fatal(err)
+		}
+		if !more {
+			return listed
+		}
 		key := string(l.Key())
 		if _, twice := listed[key]; twice {
 			tb.Errorf("%q is listed twice", key)
@@ -37,8 +47,4 @@ func ListKeys(tb testing.TB, log *logstore.TopicLog) map[string]string {
 		}
 		listed[key] = string(value)
 	}
-	if l.Err() != nil {
-		tb.Fatal(l.Err())
-	}
-	return listed
 }

@@ -14,6 +14,7 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/logstore/format"
 )
 
 // A Registry returns what an ID means for the values and keys of a topic, as client.Client.FindFor does.
@@ -152,7 +153,7 @@ func (c *Comparison) isDeleted(f *Finding) bool {
 func (c *Comparison) findInTarget(ctx context.Context, f *Finding) (*schema.Schema, error) {
 	if c.Registry != nil {
 		found, err := c.ask(ctx, f)
-		if !errors.Is(err, schema.ErrUnavailable) {
+		if !errors.Is(err, format.ErrUnavailable) {
 			return found, err
 		}
 		f.Err = err
@@ -168,7 +169,7 @@ func (c *Comparison) ask(ctx context.Context, f *Finding) (*schema.Schema, error
 		return nil, *c.failure.Load()
 	}
 	pair, err := c.Registry(ctx, f.ID, f.Name)
-	if errors.Is(err, schema.ErrUnavailable) {
+	if errors.Is(err, format.ErrUnavailable) {
 		c.failure.Store(&err)
 		c.failures.Add(1)
 		return nil, err

@@ -21,9 +21,9 @@ func TestFindWhileBuilt(t *testing.T) {
 	p.put("a", []byte("1"))
 	var following sync.WaitGroup
 	for range 50 {
-		x := New(p.Log, NewBudget(1<<20, disk.OS{}, ""))
+		x := NewFollower(p.Log, NewBudget(1<<20, disk.OS{}, ""), false)
 		following.Go(x.Follow)
-		if _, err := x.Find([]byte("a")); err != nil {
+		if _, _, err := (Stored{x}).Find([]byte("a")); err != nil {
 			t.Error(err)
 		}
 	}
@@ -66,10 +66,10 @@ func (f faultyFile) WriteAt(b []byte, off int64) (int, error) {
 func TestFaultyIndexFile(t *testing.T) {
 	p := newTopic(t, nil)
 	broken := new(atomic.Bool)
-	p.Topic[0] = New(p.Log, NewBudget(0, faultyDisk{broken: broken}, t.TempDir()))
-	defer p.Topic[0].close()
+	p.Stored[0] = NewFollower(p.Log, NewBudget(0, faultyDisk{broken: broken}, t.TempDir()), false)
+	defer p.Stored[0].Close()
 	want := map[string]string{}
-	for i := range 30 { // they are in different blocks of the file
+	for i := range 300 { // they are in different blocks of the file
 		p.put(fmt.Sprint(i), []byte("x"))
 		want[fmt.Sprint(i)] = "x"
 	}
@@ -82,13 +82,10 @@ func TestFaultyIndexFile(t *testing.T) {
 			delete(want, "7")
 		}
 		broken.Store(true)
-		l := p.List()
-		for l.Next() {
-		}
-		l.Close()
+		_, err := listAll(t, p.Stored)
 		broken.Store(false)
-		if !errors.Is(l.Err(), syscall.EIO) {
-			t.Errorf("a list with a %s fault: %v", fault, l.Err())
+		if !errors.Is(err, syscall.EIO) {
+			t.Errorf("a list with a %s fault: %v", fault, err)
 		}
 	}
 	if diff := cmp.Diff(want, p.list()); diff != "" {

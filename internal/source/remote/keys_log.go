@@ -1,0 +1,218 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/logstore/keys"
+	"klogfs/logstore/partition"
+)
+
+// A keyLog fills the index of a partition's keys. It implements keys.Log.
+//
+// As on a disk, it goes on behind an open transaction. Otherwise a program that has written a key would read an older value. A broker
+// doesn't filter those records, so the log follows their markers itself.
+type keyLog struct {
+	p     *Partition
+	index *keys.Index
+	// truncation is the last one before the index was begun.
+	truncation *partition.Truncation
+	// The index has all records below next. Beyond that, it has those below unstable that are known to count.
+	next, unstable atomic.Int64
+
+	// The topic's turn guards the rest. open has the records of each transaction without a marker below unstable, by its producer.
+	open map[int64]*keys.Index
+	// readAt is when the index was last known to be complete, or when it was begun. It is zero before that.
+	readAt time.Time
+	// mayLackTombstones is set if the cleaner may have removed some before they were read.
+	mayLackTombstones bool
+}
+
+func newKeyLog(end keyEnd) *keyLog {
+	l := &keyLog{p: end.p, truncation: end.truncation, open: map[int64]*keys.Index{}}
+	l.index = keys.NewIndex(l, end.p.s.keyBudget)
+	return l
+}
+
+func (l *keyLog) close() {
+	l.index.Close()
+	l.forgetOpen()
+}
+
+func (l *keyLog) forgetOpen() {
+	for _, records := range l.open {
+		records.Close()
+	}
+	clear(l.open)
+	l.unstable.Store(0)
+}
+
+// isOutdated reports whether the index must be built again.
+func (l *keyLog) isOutdated() bool {
+	return l.mayLackTombstones || l.p.LastTruncation() != l.truncation
+}
+
+// LogStartOffset implements keys.Log.
+func (l *keyLog) LogStartOffset() int64 { return l.p.state().start }
+
+// IndexedEnd implements keys.Log.
+func (l *keyLog) IndexedEnd() (int64, error) { return max(l.next.Load(), l.unstable.Load()), nil }
+
+// readStable adds the records up to the last stable offset, which was asked for at a time.
+func (l *keyLog) readStable(ctx context.Context, read readFunc, end int64, asked time.Time) error {
+	isFirst := l.readAt.IsZero()
+	if isFirst {
+		l.readAt = asked
+	}
+	for from := max(l.next.Load(), l.LogStartOffset()); from < end; from = l.next.Load() {
+		c, err := l.p.readOn(ctx, read, from)
+		if err != nil {
+			return err
+		}
+		if c.hasGap && !isFirst && time.Since(l.readAt).Milliseconds() > l.p.topic.settings().DeleteRetentionMs {
+			l.mayLackTombstones = true
+			return nil
+		}
+		err = l.p.eachBatch(ctx, c.batches, func(recs *batch.Records) error { return l.index.Add(recs, from, c.next) })
+		c.lease.release()
+		if err != nil {
+			return err
+		}
+		l.next.Store(c.next)
+	}
+	l.next.Store(max(l.next.Load(), end))
+	l.readAt = asked
+	return nil
+}
+
+// readUnstable adds the records from the last stable offset on, except for those of transactions that aren't committed.
+func (l *keyLog) readUnstable(ctx context.Context, end keyEnd) error {
+	for from := max(l.unstable.Load(), end.stable); from < end.high; from = l.unstable.Load() {
+		batches, err := l.p.fetchUncommitted(ctx, from, scanBytes)
+		if err != nil {
+			return err
+		}
+		err = l.p.eachBatch(ctx, batches, func(recs *batch.Records) error {
+			if err := l.addUnstable(recs, from); err != nil {
+				return err
+			}
+			l.unstable.Store(recs.Header.NextOffset()) // a marker must not be applied to later records
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		l.unstable.Store(offsetAfter(batches))
+	}
+	return nil
+}
+
+func (l *keyLog) addUnstable(recs *batch.Records, from int64) error {
+	h := &recs.Header
+	pending := l.open[h.ProducerID]
+	switch {
+	case h.Attributes.Control():
+		return l.endTransaction(recs, pending)
+	case !h.Attributes.Transactional():
+		return l.index.Add(recs, from, h.NextOffset())
+	case pending == nil:
+		pending = keys.NewIndex(l, l.p.s.keyBudget)
+		l.open[h.ProducerID] = pending
+	}
+	return pending.Add(recs, from, h.NextOffset())
+}
+
+// endTransaction applies a marker to the records of its producer, which may be nil.
+func (l *keyLog) endTransaction(marker *batch.Records, pending *keys.Index) error {
+	var r batch.Record
+	if pending == nil || !marker.Next(&r) {
+		return nil
+	}
+	outcome, err := batch.ParseControl(r.Key)
+	if err == nil && outcome == batch.ControlCommit {
+		err = l.index.Merge(pending)
+	}
+	if err != nil || !outcome.EndTxn() {
+		return err
+	}
+	pending.Close()
+	delete(l.open, marker.Header.ProducerID)
+	return nil
+}
+
+// NewCursor implements keys.Log.
+func (l *keyLog) NewCursor(from, to int64) keys.Cursor {
+	return &keyCursor{p: l.p, read: l.p.readStraight(), next: from, end: to}
+}
+
+type keyCursor struct {
+	p         *Partition
+	read      readFunc
+	next, end int64
+}
+
+// Next implements keys.Cursor.
+func (c *keyCursor) Next(ctx context.Context, visit func(*batch.Record)) (bool, error) {
+	if c.next >= c.end {
+		return false, nil
+	}
+	c.p.topic.keys.used.Store(time.Now().UnixNano())
+	read := c.read
+	if c.next >= c.p.state().end {
+		read = c.p.readUncommitted
+	}
+	part, err := c.p.readOn(ctx, read, c.next)
+	if err != nil {
+		return false, err
+	}
+	defer part.lease.release()
+	err = c.p.eachBatch(ctx, part.batches, func(recs *batch.Records) error {
+		var r batch.Record
+		for more := recs.Find(c.next, &r); more && r.Offset < c.end; more = recs.Next(&r) {
+			visit(&r)
+			c.next = r.Offset + 1
+		}
+		return nil
+	})
+	if err == nil {
+		c.next = part.next
+	}
+	return true, err
+}
+
+// Close implements keys.Cursor. What was fetched ahead is freed when it is idle.
+func (*keyCursor) Close() {}
+
+// readOn calls read for an offset that the log has had.
+func (p *Partition) readOn(ctx context.Context, read readFunc, offset int64) (extent, error) {
+	c, err := read(ctx, offset)
+	if err == nil && c.next <= offset {
+		err = fmt.Errorf("%s has lost its records from offset %d on: try again: %w", p.Name(), offset, syscall.ESTALE)
+	}
+	return c, err
+}
+
+// eachBatch decodes some batches. It skips the damaged ones if the store does.
+func (p *Partition) eachBatch(ctx context.Context, batches []byte, f func(*batch.Records) error) error {
+	d := p.s.newDecoding(ctx)
+	defer d.Release()
+	for h, b := range batch.All(batches) {
+		err := d.Decoder.Decode(b, &d.Records)
+		if err == nil {
+			err = cmp.Or(f(&d.Records), d.Records.Err())
+		}
+		err = p.damaged(h, err)
+		if batch.IsCorruption(err) && p.s.opts.SkipCorrupt {
+			p.s.conditions.Report(p.s.opts.Log, slog.LevelError, "damaged batch in "+p.Name(), err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
