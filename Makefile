@@ -161,6 +161,7 @@ bench:
 	ROUNDS=$(ROUNDS) internal/test/bench/cluster.sh
 	NETWORK=packets internal/test/bench/cluster.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/search.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/table.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/produce.sh

@@ -102,7 +102,7 @@ func (n *viewNode) selectText(ctx context.Context) (source.Text, error) {
 	if err != nil {
 		return nil, err
 	}
-	log := source.State{Reader: n.m.can.WholeTopics.NewReader(n.p, true), End: end}
+	log := source.State{Reader: n.m.can.WholeTopics.NewReader(n.p, source.FillsCache), End: end}
 	only, err := cutoff.Narrow(ctx, log, n.only, *n.m.opts.Grace)
 	if err != nil {
 		return nil, err

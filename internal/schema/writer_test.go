@@ -21,9 +21,14 @@ func TestWriter(t *testing.T) {
 		`"YQ=="`:               func(w *Writer) { w.Bytes([]byte("a")) },
 		`-9223372036854775808`: func(w *Writer) { w.Int(math.MinInt64) },
 		`0.1`:                  func(w *Writer) { w.Float(float64(float32(0.1)), 32) },
-		`-0`:                   func(w *Writer) { w.Float(math.Copysign(0, -1), 64) },
-		`1e+21`:                func(w *Writer) { w.Float(1e21, 64) },
-		`1e-07`:                func(w *Writer) { w.Float(1e-7, 64) },
+		`-0.0`:                 func(w *Writer) { w.Float(math.Copysign(0, -1), 64) },
+		`1.0e+21`:              func(w *Writer) { w.Float(1e21, 64) },
+		`1.0e-07`:              func(w *Writer) { w.Float(1e-7, 64) },
+		`7.0`:                  func(w *Writer) { w.Float(7, 64) },
+		`-1.5e+300`:            func(w *Writer) { w.Float(-1.5e300, 64) },
+		`0.5`:                  func(w *Writer) { w.Real([]byte("+.5")) },
+		`-70.0`:                func(w *Writer) { w.Real([]byte("-0070.")) },
+		`0.0E5`:                func(w *Writer) { w.Real([]byte("0E5")) },
 		`"NaN"`:                func(w *Writer) { w.Float(math.NaN(), 64) },
 		`"Infinity"`:           func(w *Writer) { w.Float(math.Inf(1), 32) },
 		`"-Infinity"`:          func(w *Writer) { w.Float(math.Inf(-1), 64) },
@@ -106,6 +111,19 @@ func TestDecimal(t *testing.T) {
 	for size, scale := range map[int]int{maxDigits: 0, 1: maxDigits + 1, 2: -maxDigits - 1} {
 		if err := new(Writer).Decimal(make([]byte, size), scale); err == nil {
 			t.Errorf("%d bytes with the scale %d are accepted", size, scale)
+		}
+	}
+}
+
+// TestDecimalsInRows checks that a decimal is a number with a fraction in a row, and otherwise a string with its own scale.
+func TestDecimalsInRows(t *testing.T) {
+	for scale, want := range map[int][2]string{
+		3: {`"-0.120"`, `-0.120`}, 1: {`"-12.0"`, `-12.0`}, 0: {`"-120"`, `-120.0`}, -2: {`"-12000"`, `-12000.0`},
+	} {
+		for i, w := range []Writer{{}, {ForRow: true}} {
+			if err := w.Decimal([]byte{0x88}, scale); err != nil || string(w.B) != want[i] {
+				t.Errorf("scale %d: %s, %v, want %s", scale, w.B, err, want[i])
+			}
 		}
 	}
 }

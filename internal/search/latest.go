@@ -57,6 +57,9 @@ func (s *Search) keepLatest(ctx context.Context, spans []span) error {
 	if err := k.find(ctx); err != nil {
 		return err
 	}
+	if _, err := s.endsOf(ctx, spans); err != nil { // after that, a cluster's logs fetch ahead again from wherever they are read
+		return err
+	}
 	for i := range spans {
 		r := &spans[i]
 		r.at.next = max(r.at.next, r.latest.first)
@@ -184,7 +187,7 @@ func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal er
 	}
 	if w.err == nil && w.next < w.End {
 		s.progress.total.Add(w.End - w.next)
-		s.walk(ctx, walk{span: *w.span, from: w.next, to: w.End, size: firstPart, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
+		s.walk(ctx, walk{span: *w.span, from: w.next, to: w.End, size: walkPart, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
 			fatal = table.put(j.keys)
 			w.notes = append(w.notes, j.notes...)
 			w.err = j.err
@@ -206,6 +209,7 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
 		j.findHorizon(recs)
 	}
+	j.keys = slices.Grow(j.keys, min(max(int(recs.Header.Count), 0), 1<<16)) // a damaged header may have any count
 	for r := new(batch.Record); recs.Next(r); {
 		if r.Offset >= j.only.From && r.Offset < j.only.To {
 			j.visited++

@@ -4,8 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"maps"
+	"math"
+	"math/bits"
+	"slices"
 	"sync"
+	"unsafe"
 )
 
 // A keyPlace is a key in one partition: 96 bits of its hash, and the index of the span.
@@ -36,16 +39,17 @@ type keyTable struct {
 }
 
 type keyBucket struct {
-	mu     sync.Mutex
-	newest map[keyPlace]version
-	// saved has the records that were moved out of the map, and rest those that don't fill a block yet.
+	mu sync.Mutex
+	// records may have several of a key. Appending is much faster than a lookup that misses the processor's cache.
+	records []keyRecord
+	// saved has the records that were moved out of memory, and rest those that don't fill a block yet.
 	saved tape
 	rest  []byte
 }
 
 const (
-	// keyMemory is about how many bytes a key takes in a map, and keyRecordSize how many it takes on a tape.
-	keyMemory     = 64
+	// keyMemory is how many bytes a record takes in memory, and keyRecordSize how many it takes on a tape.
+	keyMemory     = int64(unsafe.Sizeof(keyRecord{}))
 	keyRecordSize = 32
 	// lastTimestamp leaves room for two flags on a tape.
 	lastTimestamp = 1<<61 - 1
@@ -53,74 +57,89 @@ const (
 
 func newKeyTable(memory int64) *keyTable {
 	t := new(keyTable)
-	t.most = int(memory / keyMemory / int64(len(t.buckets)))
+	t.most = max(int(memory/keyMemory/int64(len(t.buckets))), 1)
 	for i := range t.buckets {
-		t.buckets[i].newest, t.buckets[i].saved.spill = map[keyPlace]version{}, &t.spill
+		t.buckets[i].saved.spill = &t.spill
 	}
 	return t
 }
 
-// put adds records. Those of a partition must come in the order of their offsets. It is safe for concurrent use.
+// put adds records. It is safe for concurrent use.
 func (t *keyTable) put(records []keyRecord) (err error) {
 	for _, r := range records {
 		b := &t.buckets[r.high%uint64(len(t.buckets))]
 		b.mu.Lock()
-		if b.newest[r.keyPlace] = r.version; len(b.newest) > t.most {
-			err = b.save()
+		if len(b.records) == cap(b.records) {
+			err = b.makeRoom(t.most)
 		}
-		if b.mu.Unlock(); err != nil {
+		b.records = append(b.records, r)
+		b.mu.Unlock()
+		if err != nil {
 			return fmt.Errorf("save the keys for --latest: %w: set TMPDIR to a directory with more room, or raise --buffer-size", err)
 		}
 	}
 	return nil
 }
 
-func (b *keyBucket) save() (err error) {
-	for place, v := range b.newest {
-		if b.rest = (keyRecord{place, v}).appendTo(b.rest); len(b.rest) == blockSize {
-			if b.rest, err = b.saved.write(b.rest, false); err != nil {
-				return err
-			}
+// makeRoom drops the older records of each key. If that isn't enough, it grows up to some records, or else saves them.
+func (b *keyBucket) makeRoom(most int) (err error) {
+	const least, growth = 256, 4
+	b.records = newestInPartitions(b.records)
+	switch {
+	case len(b.records) < cap(b.records)/2:
+		return nil
+	case cap(b.records) < most:
+		grown := make([]keyRecord, 0, min(max(growth*cap(b.records), least), most))
+		b.records = append(grown, b.records...)
+		return nil
+	}
+	for _, r := range b.records {
+		b.rest = r.appendTo(b.rest)
+		if len(b.rest) < blockSize {
+			continue
+		}
+		if b.rest, err = b.saved.write(b.rest, false); err != nil {
+			return err
 		}
 	}
-	clear(b.newest)
+	b.records = b.records[:0]
 	return nil
 }
 
-// load moves the newest records of a bucket to a map. It uses block for reading.
-func (b *keyBucket) load(newest map[keyPlace]version, block []byte) error {
+// load empties a bucket, and returns the newest record of each key in each partition. It uses block for reading.
+func (b *keyBucket) load(block []byte) ([]keyRecord, error) {
+	records := b.records
 	add := func(saved []byte) {
+		if count := len(saved) / keyRecordSize; len(records)+count > cap(records) {
+			records = newestInPartitions(records)
+			records = slices.Grow(records, len(records)+count)
+		}
 		for ; len(saved) > 0; saved = saved[keyRecordSize:] {
-			r := parseKeyRecord(saved)
-			newest[r.keyPlace] = r.version // what was saved later is newer
+			records = append(records, parseKeyRecord(saved))
 		}
 	}
 	for ; b.saved.unread() > 0; b.saved.discard(blockSize) {
 		if err := b.saved.peek(block); err != nil {
-			return fmt.Errorf("read the keys for --latest from the temporary file: %w", err)
+			return nil, fmt.Errorf("read the keys for --latest from the temporary file: %w", err)
 		}
 		add(block)
 	}
 	add(b.rest)
-	maps.Copy(newest, b.newest)
-	b.newest, b.rest = nil, nil
-	return nil
+	b.records, b.rest = nil, nil
+	return newestInPartitions(records), nil
 }
 
 // each calls a function with the newest record of each key, unless that is a tombstone. It adds the keys with a value
 // in another partition to splits.
 func (t *keyTable) each(ctx context.Context, splits *splitKeys, f func(keyRecord)) error {
-	block, newest, winners := make([]byte, blockSize), map[keyPlace]version{}, map[keyPlace]keyRecord{}
+	block := make([]byte, blockSize)
+	var winners []keyRecord
 	for i := 0; i < len(t.buckets) && ctx.Err() == nil; i++ {
-		if err := t.buckets[i].load(newest, block); err != nil {
+		newest, err := t.buckets[i].load(block)
+		if err != nil {
 			return err
 		}
-		for place, v := range newest {
-			r := keyRecord{place, v}
-			if other, ok := winners[place.anywhere()]; !ok || r.isNewer(other) {
-				winners[place.anywhere()] = r
-			}
-		}
+		winners = keepNewest(append(winners[:0], newest...), 0)
 		for _, r := range winners {
 			if r.isLive {
 				f(r)
@@ -129,28 +148,62 @@ func (t *keyTable) each(ctx context.Context, splits *splitKeys, f func(keyRecord
 		if len(newest) > len(winners) {
 			findSplits(splits, newest, winners)
 		}
-		clear(newest)
-		clear(winners)
 	}
 	return ctx.Err()
 }
 
-func findSplits(splits *splitKeys, newest map[keyPlace]version, winners map[keyPlace]keyRecord) {
+func newestInPartitions(records []keyRecord) []keyRecord { return keepNewest(records, math.MaxUint32) }
+
+// keepNewest removes each record for which there is a newer one with the same key, and with the same bits of a mask in its span.
+func keepNewest(records []keyRecord, spanMask uint32) []keyRecord {
+	// This hash table has indexes in kept, plus 1. The keys are hashes already, so a map would only be slower.
+	size := bits.Len(uint(2 * len(records)))
+	slots := make([]int32, 1<<size)
+	kept := records[:0]
+	for _, r := range records {
+		const spread = 0x9e3779b97f4a7c15
+		for i := (r.high + uint64(r.span&spanMask)*spread) >> (64 - size); ; i = (i + 1) & (1<<size - 1) {
+			if slots[i] == 0 {
+				kept = append(kept, r)
+				slots[i] = int32(len(kept))
+				break
+			}
+			other := &kept[slots[i]-1]
+			if other.anywhere() != r.anywhere() || (other.span^r.span)&spanMask != 0 {
+				continue
+			}
+			if r.isNewer(*other) {
+				*other = r
+			}
+			break
+		}
+	}
+	return kept
+}
+
+func findSplits(splits *splitKeys, newest, winners []keyRecord) {
+	winnerOf := make(map[keyPlace]keyRecord, len(winners))
+	for _, r := range winners {
+		winnerOf[r.anywhere()] = r
+	}
 	hidden := map[keyPlace][]keyRecord{}
-	for place, v := range newest {
-		key := place.anywhere()
-		if v.isLive && winners[key].span != place.span {
-			hidden[key] = append(hidden[key], keyRecord{place, v})
+	for _, r := range newest {
+		key := r.anywhere()
+		if r.isLive && winnerOf[key].span != r.span {
+			hidden[key] = append(hidden[key], r)
 		}
 	}
 	for key, records := range hidden {
-		splits.add(winners[key], records)
+		splits.add(winnerOf[key], records)
 	}
 }
 
-// isNewer compares the records of a key in two partitions. If their timestamps are equal, it chooses as package keys does:
-// the partition to which Kafka's producers send the key, or else the first one.
+// isNewer compares two records of a key. In two partitions, it goes by their timestamps. If these are equal, it chooses as package
+// keys does: the partition to which Kafka's producers send the key, or else the first one.
 func (r keyRecord) isNewer(other keyRecord) bool {
+	if r.span == other.span {
+		return r.offset > other.offset
+	}
 	if r.timestamp != other.timestamp {
 		return r.timestamp > other.timestamp
 	}

@@ -15,7 +15,7 @@ const leastCut = 4 << 10
 // gainsFromCutting reports whether the search should cut its parts from larger fetches.
 func (s *Search) gainsFromCutting() bool {
 	o := &s.opts
-	selectsAll := o.Filter.selectsAll() && o.Filter.Where == nil && !o.Latest && o.Until == math.MaxInt64
+	selectsAll := o.Filter.selectsAll() && o.Filter.Where == nil && o.Until == math.MaxInt64
 	return s.info.SmallReads > 0 && o.Printer != nil && selectsAll && o.Limit == 0
 }
 

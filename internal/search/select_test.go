@@ -235,5 +235,5 @@ func TestLatestDuringCompaction(t *testing.T) {
 		}
 		return log.Read(ctx, only, size)
 	}}
-	run(t, cleaned, opts).check(t, "0\n2\n", nil, "--latest lacks 1 record that compaction has removed")
+	run(t, cleaned, opts).check(t, "0\n2\n", search.ErrIncomplete, "t-0 lacks the newest record of 1 key, because compaction has removed it")
 }

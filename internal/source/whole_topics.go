@@ -14,8 +14,8 @@ type WholeTopics struct {
 	// set, it may show a new partition or log start offset a little later, and may leave out Bytes. stable is as for
 	// partition.Log.EndFor.
 	Bounds func(ctx context.Context, topic string, stable, isOpening bool) ([]Bounds, error)
-	// NewReader returns a reader that has fetched nothing yet. It asks no cluster. caches tells whether it adds to the cache.
-	NewReader func(p Partition, caches bool) Reader
+	// NewReader returns a reader that has fetched nothing yet. It asks no cluster.
+	NewReader func(p Partition, caching Caching) Reader
 	// Offsets returns a range of offsets with all records that the partition's own text has for a selection of times.
 	Offsets func(ctx context.Context, log Bounds, f format.Format, only view.Selection) (from, to int64, err error)
 	// Size returns the length of that text up to log.End, or partition.ErrEndFell.
@@ -25,6 +25,18 @@ type WholeTopics struct {
 	// Unmeasured returns about how many bytes Size would read of some logs. A result over most is a rough one.
 	Unmeasured func(ctx context.Context, logs []Bounds, f format.Format, only view.Selection, most int64) (int64, error)
 }
+
+// Caching says how a reader uses the cache of a cluster's batches.
+type Caching int8
+
+// The ways to use the cache.
+const (
+	FillsCache Caching = iota
+	// SkipsCache adds nothing to it.
+	SkipsCache
+	// TakesOldCache also takes batches from which the cleaner may have removed records since.
+	TakesOldCache
+)
 
 // Bounds describes a log at one moment.
 type Bounds struct {

@@ -21,6 +21,8 @@ type List struct {
 
 	part   int // the current partition
 	cursor Cursor
+	// upcoming has the cursors of the next partitions, which a cluster fetches meanwhile.
+	upcoming []Cursor
 	// listed has the partitions up to the last one that was started.
 	listed []listedPartition
 
@@ -72,6 +74,14 @@ func (t Topic) List() (*List, error) {
 
 // Close releases the files of the list.
 func (l *List) Close() {
+	l.closeCursor()
+	for _, c := range l.upcoming {
+		c.Close()
+	}
+	l.upcoming = nil
+}
+
+func (l *List) closeCursor() {
 	if l.cursor != nil {
 		l.cursor.Close()
 		l.cursor = nil
@@ -90,13 +100,12 @@ func (l *List) Resume(position int64) {
 	l.found = nil
 	l.part = sort.Search(len(l.listed), func(i int) bool { return l.listed[i].start >= position }) - 1
 	if l.part >= 0 {
-		l.readFrom(position - l.listed[l.part].start)
+		l.cursor = l.newCursor(l.part, position-l.listed[l.part].start)
 	}
 }
 
-// readFrom starts to read the current partition at an offset.
-func (l *List) readFrom(offset int64) {
-	l.cursor = l.topic.Indexes[l.part].log.NewCursor(offset, l.listed[l.part].end)
+func (l *List) newCursor(part int, offset int64) Cursor {
+	return l.topic.Indexes[part].log.NewCursor(offset, l.listed[part].end)
 }
 
 // Next moves to the next key. It returns false at the end. After context.Canceled, it can be called again.
@@ -112,7 +121,7 @@ func (l *List) Next(ctx context.Context) (bool, error) {
 			return false, err
 		}
 		if !more {
-			l.Close()
+			l.closeCursor()
 		}
 	}
 	l.key = l.found[0]
@@ -122,24 +131,37 @@ func (l *List) Next(ctx context.Context) (bool, error) {
 
 // nextPartition moves to the next partition, and reports whether there is one.
 func (l *List) nextPartition() (bool, error) {
-	next := l.part + 1
-	if next == len(l.topic.Indexes) {
-		return false, nil
-	}
-	if next == len(l.listed) {
-		end, err := l.topic.Indexes[next].log.IndexedEnd()
-		if err != nil {
+	const ahead = 8
+	for next := l.part + 1 + len(l.upcoming); next < len(l.topic.Indexes) && len(l.upcoming) < ahead; next++ {
+		if err := l.begin(next); err != nil {
 			return false, err
 		}
-		begun := listedPartition{end: end, moved: map[uint64]int64{}}
-		if next > 0 {
-			begun.start = l.listed[l.part].start + l.listed[l.part].end
-		}
-		l.listed = append(l.listed, begun)
+		l.upcoming = append(l.upcoming, l.newCursor(next, l.firsts[next]))
 	}
-	l.part = next
-	l.readFrom(l.firsts[next])
+	if len(l.upcoming) == 0 {
+		return false, nil
+	}
+	l.part++
+	l.cursor = l.upcoming[0]
+	l.upcoming = l.upcoming[1:]
 	return true, nil
+}
+
+// begin sets the end of the partition after the listed ones. An earlier one keeps its end.
+func (l *List) begin(part int) error {
+	if part < len(l.listed) {
+		return nil
+	}
+	end, err := l.topic.Indexes[part].log.IndexedEnd()
+	if err != nil {
+		return err
+	}
+	begun := listedPartition{end: end, moved: map[uint64]int64{}}
+	if part > 0 {
+		begun.start = l.listed[part-1].start + l.listed[part-1].end
+	}
+	l.listed = append(l.listed, begun)
+	return nil
 }
 
 // addKey remembers the key of a record. It can't look up the key yet, because the index may be

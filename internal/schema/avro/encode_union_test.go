@@ -20,7 +20,7 @@ func TestEncodeUnions(t *testing.T) {
 		{"short tag isn't unique", union(record("x.A", `"int"`), record("y.A", `"int"`)), `{"A":{"a":1}}`, `error: field .A: the record "x.A" has no such field`},
 		{"full name before short one", union(record("x.A"), record("A")), `{"A":{}}`, `{} .=A`},
 		{"type twice", array(union(`"long"`, millis)), `[{"long":1},{"long#2":1}]`, `[1,"1970-01-01T00:00:00.001Z"] .[0]=long .[1]=long#2`},
-		{"first exact number", array(`["int","float","double"]`), `[1,0.5,16777217.5,-0,"NaN"]`, `[1,0.5,16777217.5,-0,"NaN"] .[1]=float .[2]=double .[3]=float .[4]=float`},
+		{"first exact number", array(`["int","float","double"]`), `[1,0.5,16777217.5,-0,"NaN"]`, `[1,0.5,16777217.5,-0.0,"NaN"] .[1]=float .[2]=double .[3]=float .[4]=float`},
 		{"number or time", union(`"int"`, millis), `1`, `error: 1 fits the branches "int", "long"`},
 		{"string or NaN", `["double","string"]`, `"NaN"`, `error: "NaN" fits the branches`},
 		{"only one takes the string", union(color, millis), `"RED"`, `"RED" .=Color`},

@@ -117,7 +117,7 @@ const scalars = proto3 + `message M { double a = 1; float b = 2; int32 c = 3; in
 	sint64 h = 8; fixed32 i = 9; fixed64 j = 10; sfixed32 k = 11; sfixed64 l = 12; bool m = 13; string n = 14; bytes o = 15; }`
 
 var renderings = []struct{ name, schema, value, want string }{
-	{"zero scalars", scalars, ``, `{"a":0,"b":0,"c":0,"d":0,"e":0,"f":0,"g":0,"h":0,"i":0,"j":0,"k":0,"l":0,"m":false,"n":"","o":""}`},
+	{"zero scalars", scalars, ``, `{"a":0.0,"b":0.0,"c":0,"d":0,"e":0,"f":0,"g":0,"h":0,"i":0,"j":0,"k":0,"l":0,"m":false,"n":"","o":""}`},
 	{
 		"scalars", scalars,
 		`a:nan b:0.1 c:-1 d:-9223372036854775808 e:4294967295 f:18446744073709551615 g:-2 h:-3 i:4 j:5 k:-6 l:-7 m:true n:"é\n{" o:"\xff"`,

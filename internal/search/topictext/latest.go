@@ -106,7 +106,7 @@ func (t *Text) findState(ctx context.Context) (*state, error) {
 	}
 	ranges := make([]search.Range, len(t.logs))
 	for i, l := range t.logs {
-		ranges[i] = search.Range{Log: t.all.Source.NewReader(l.Partition, true), Format: l.format, From: l.Start, To: l.End}
+		ranges[i] = search.Range{Log: t.all.Source.NewReader(l.Partition, source.FillsCache), Format: l.format, From: l.Start, To: l.End}
 	}
 	found := &state{of: t.extents(), found: time.Now()}
 	latest, err := t.merger(0).Latest(ctx, ranges, walkMemory, func(ctx context.Context) ([]int64, error) {

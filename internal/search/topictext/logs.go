@@ -185,7 +185,7 @@ func (t *Text) resolveLog(ctx context.Context, l *log) (err error) {
 	}
 	only := t.times
 	if t.hasGrace() {
-		state := source.State{Reader: t.all.Source.NewReader(l.Partition, true), End: l.End}
+		state := source.State{Reader: t.all.Source.NewReader(l.Partition, source.FillsCache), End: l.End}
 		if only, err = cutoff.Narrow(ctx, state, only, *t.all.Grace); err != nil {
 			return err
 		}
@@ -216,12 +216,11 @@ func (t *Text) ranges(ctx context.Context, from, to offsets) ([]search.Range, er
 	}
 	all := make([]search.Range, len(to))
 	isEmpty := true
-	isOnce := t.index.end == 0 && !t.size.isTold // most programs that need no size read straight through, and caching takes time
 	for i := range all {
 		l := &t.logs[i]
 		all[i] = search.Range{Format: l.format, From: max(from.of(i), l.from), To: min(to[i], l.to), Only: l.latest}
 		if all[i].From < all[i].To {
-			all[i].Log = t.all.Source.NewReader(l.Partition, !isOnce)
+			all[i].Log = t.all.Source.NewReader(l.Partition, t.caching())
 			isEmpty = false
 		}
 	}
@@ -229,6 +228,16 @@ func (t *Text) ranges(ctx context.Context, from, to offsets) ([]search.Range, er
 		return nil, nil
 	}
 	return all, nil
+}
+
+func (t *Text) caching() source.Caching {
+	switch {
+	case t.isLatest: // it has read the topic before, and wants just those records
+		return source.TakesOldCache
+	case t.index.end == 0 && !t.size.isTold: // most programs that need no size read straight through, and caching takes time
+		return source.SkipsCache
+	}
+	return source.FillsCache
 }
 
 // Watch calls grown whenever the logs have more records than at the last call, or at first than in the latest snapshot. It returns

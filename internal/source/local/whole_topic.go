@@ -71,13 +71,15 @@ func (s *Store) boundsOf(ctx context.Context, p *logstore.Partition, stable, isO
 	return source.Bounds{Partition: localPartition{p}, Start: log.LogStartOffset(), End: end, Bytes: log.Bytes(), Truncation: truncation}, err
 }
 
-func newReader(p source.Partition, _ bool) source.Reader { return dirLog{p.(localPartition).Log} }
+func newReader(p source.Partition, _ source.Caching) source.Reader {
+	return dirLog{p.(localPartition).Log}
+}
 
 func offsetsOf(ctx context.Context, log source.Bounds, _ format.Format, only view.Selection) (from, to int64, err error) {
 	if only.Since < 0 {
 		return log.Start, only.To, nil
 	}
-	from, err = newReader(log.Partition, false).OffsetForTime(ctx, only.Since)
+	from, err = newReader(log.Partition, source.SkipsCache).OffsetForTime(ctx, only.Since)
 	switch {
 	case errors.Is(err, layout.ErrNoRecord):
 		return log.End, only.To, nil

@@ -20,7 +20,8 @@
 //	writer.go     lines become a request (request.go) of batches (outgoing.go), which producer.go, flight.go and window.go
 //	              send exactly once; first_producer.go: their first producer ID
 //	sequence.go   their numbers; unconfirmed.go and trace.go: finding those whose answer was lost
-//	keys.go       the newest record of a key; keys_update.go: updating the indexes of a topic; keys_log.go: reading one log for that
+//	keys.go       the newest record of a key; keys_update.go: updating the indexes of a topic; keys_log.go: reading one log for
+//	              that; keys_cursor.go: reading it again for a list
 //	groups.go     consumer groups; transactions.go: what waits for an open transaction
 //	admin.go      what only running brokers can tell, and a mount doesn't show
 //

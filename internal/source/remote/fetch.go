@@ -48,23 +48,23 @@ func (p *Partition) mayBeCompacted(fetched time.Time) bool {
 // read returns an extent that has an offset, from the cache or with about maxBytes from the leader. At the end of the log,
 // its next offset is the one that was asked for.
 func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (extent, error) {
-	return p.readMaybeCaching(ctx, offset, maxBytes, false)
+	return p.readMaybeCaching(ctx, offset, maxBytes, source.FillsCache)
 }
 
-// readMaybeCaching is like read. With skipsCache, it doesn't add what it fetches to the cache.
-func (p *Partition) readMaybeCaching(ctx context.Context, offset int64, maxBytes int, skipsCache bool) (extent, error) {
+// readMaybeCaching is like read, but the caller says how it uses the cache.
+func (p *Partition) readMaybeCaching(ctx context.Context, offset int64, maxBytes int, caching source.Caching) (extent, error) {
 	if err := p.checkExists(); err != nil {
 		return extent{}, err
 	}
 	if start := p.state().start; offset < start {
 		return extent{from: offset, next: start}, nil
 	}
-	if found := p.s.cache.find(&p.cached, offset); found != nil && p.isCurrent(ctx, found.fetched) {
+	if found := p.s.cache.find(&p.cached, offset); found != nil && (caching == source.TakesOldCache || p.isCurrent(ctx, found.fetched)) {
 		if c, ok := p.s.cache.get(found); ok && c.isIntact() {
 			return c, nil
 		}
 	}
-	if skipsCache {
+	if caching == source.SkipsCache {
 		c, _, err := p.fetchUncached(ctx, offset, maxBytes, p.modeAt(offset))
 		return c, err
 	}

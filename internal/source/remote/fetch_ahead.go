@@ -39,9 +39,8 @@ func (a *allowance) take(held, more, share int64) bool {
 type fetchAhead struct {
 	p *Partition
 	// isRaw is set if the reader decodes nothing ahead. That leaves it more memory for fetches.
-	isRaw bool
-	// skipsCache is set if the extents aren't added to the cache.
-	skipsCache bool
+	isRaw   bool
+	caching source.Caching
 	// parts are in the order of their offsets. truncation was the last one when they began.
 	parts      []*prefetch
 	truncation *partition.Truncation
@@ -182,13 +181,13 @@ func (a *fetchAhead) fetchNext(ctx context.Context, from int64, bytes int) {
 	part := &prefetch{from: from, next: from, cancel: cancel, hurry: hurry, done: make(chan struct{})}
 	a.parts = append(a.parts, part)
 	a.truncation = log.truncation
-	go func(p *Partition, skipsCache bool) {
+	go func(p *Partition, caching source.Caching) {
 		defer close(part.done)
 		if p.s.nextRoom.Acquire(waiting, int64(bytes)) == nil {
 			context.AfterFunc(ctx, func() { p.s.nextRoom.Release(int64(bytes)) })
 		}
-		part.extent, part.err = p.readInWindow(ctx, from, bytes, skipsCache)
-	}(a.p, a.skipsCache)
+		part.extent, part.err = p.readInWindow(ctx, from, bytes, caching)
+	}(a.p, a.caching)
 }
 
 // begin fetches a part from an offset on, and inserts it at an index. It returns false if there is no memory for it.
@@ -203,10 +202,10 @@ func (a *fetchAhead) begin(i int, part *prefetch, offset int64) bool {
 	ctx, cancel := context.WithCancel(a.p.s.ctx)
 	part.cancel = cancel
 	part.done = make(chan struct{})
-	go func(p *Partition, skipsCache bool) {
+	go func(p *Partition, caching source.Caching) {
 		defer close(part.done)
-		part.extent, part.err = p.readMaybeCaching(ctx, offset, int(part.bytes), skipsCache)
-	}(a.p, a.skipsCache)
+		part.extent, part.err = p.readMaybeCaching(ctx, offset, int(part.bytes), caching)
+	}(a.p, a.caching)
 	a.parts = slices.Insert(a.parts, i, part)
 	a.bytes += part.bytes
 	return true
@@ -271,7 +270,8 @@ func (a *fetchAhead) plan(log *logState, from, to int64) (part *prefetch, offset
 	spare := max(overlap*float64(batches), 1.0/8) // in batches, which differ in size
 	part = &prefetch{from: from, next: from + span, bytes: int64((float64(batches) + spare) * batchBytes)}
 	offset = from
-	if cached := a.p.s.cache.find(&a.p.cached, from); cached != nil && !a.p.mayBeCompacted(cached.fetched) {
+	cached := a.p.s.cache.find(&a.p.cached, from)
+	if cached != nil && (a.caching == source.TakesOldCache || !a.p.mayBeCompacted(cached.fetched)) {
 		return &prefetch{from: from, next: cached.next, bytes: max(cached.size, pieceBytes)}, from
 	}
 	if len(a.parts) > 0 {

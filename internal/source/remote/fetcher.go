@@ -19,8 +19,8 @@ import (
 // other partitions are read at the same time, it does so only after ReadAhead, with one fetch at a time.
 type fetcher struct {
 	p *Partition
-	// skipsCache is that of its fetchAhead.
-	skipsCache bool
+	// caching is that of its fetchAhead.
+	caching source.Caching
 
 	// mu is held by the call that goes on. It guards the fields below.
 	mu sync.Mutex
@@ -56,7 +56,7 @@ func (f *fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.F
 
 func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c extent, err error) {
 	if maxBytes == source.OneBatch {
-		return f.p.readMaybeCaching(ctx, offset, maxBytes, true)
+		return f.p.readMaybeCaching(ctx, offset, maxBytes, source.SkipsCache)
 	}
 	if !f.mu.TryLock() {
 		return f.p.read(ctx, offset, maxBytes)
@@ -69,7 +69,7 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 	defer func() { f.room = 0 }()
 	if log := f.p.state(); log.truncation != f.truncation || offset < log.start || offset > f.rest.from {
 		f.free()
-		f.ahead, f.truncation = fetchAhead{p: f.p, isRaw: true, skipsCache: f.skipsCache}, log.truncation
+		f.ahead, f.truncation = fetchAhead{p: f.p, isRaw: true, caching: f.caching}, log.truncation
 	}
 	if !f.rest.has(offset) {
 		c, err = f.nextExtent(ctx, offset, maxBytes)
@@ -98,7 +98,7 @@ func (f *fetcher) nextExtent(ctx context.Context, offset int64, maxBytes int) (e
 	f.share.add(&f.p.s.searchedBytes, 0)
 	c, err := f.ahead.take(ctx, offset, f.aheadTo())
 	if err == nil && !c.has(offset) {
-		c, err = f.p.readInWindow(ctx, offset, f.ownSize(offset, maxBytes), f.skipsCache)
+		c, err = f.p.readInWindow(ctx, offset, f.ownSize(offset, maxBytes), f.caching)
 	}
 	if err != nil || !c.has(offset) {
 		return c, err

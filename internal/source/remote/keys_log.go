@@ -146,49 +146,6 @@ func (l *keyLog) endTransaction(marker *batch.Records, pending *keys.Index) erro
 	return nil
 }
 
-// NewCursor implements keys.Log.
-func (l *keyLog) NewCursor(from, to int64) keys.Cursor {
-	return &keyCursor{p: l.p, read: l.p.readStraight(), next: from, end: to}
-}
-
-type keyCursor struct {
-	p         *Partition
-	read      readFunc
-	next, end int64
-}
-
-// Next implements keys.Cursor.
-func (c *keyCursor) Next(ctx context.Context, visit func(*batch.Record)) (bool, error) {
-	if c.next >= c.end {
-		return false, nil
-	}
-	c.p.topic.keys.used.Store(time.Now().UnixNano())
-	read := c.read
-	if c.next >= c.p.state().end {
-		read = c.p.readUncommitted
-	}
-	part, err := c.p.readOn(ctx, read, c.next)
-	if err != nil {
-		return false, err
-	}
-	defer part.lease.release()
-	err = c.p.eachBatch(ctx, part.batches, func(recs *batch.Records) error {
-		var r batch.Record
-		for more := recs.Find(c.next, &r); more && r.Offset < c.end; more = recs.Next(&r) {
-			visit(&r)
-			c.next = r.Offset + 1
-		}
-		return nil
-	})
-	if err == nil {
-		c.next = part.next
-	}
-	return true, err
-}
-
-// Close implements keys.Cursor. What was fetched ahead is freed when it is idle.
-func (*keyCursor) Close() {}
-
 // readOn calls read for an offset that the log has had.
 func (p *Partition) readOn(ctx context.Context, read readFunc, offset int64) (extent, error) {
 	c, err := read(ctx, offset)

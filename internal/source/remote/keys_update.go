@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/fetched"
 	"klogfs/logstore/partition"
 )
@@ -141,6 +142,6 @@ type readFunc func(ctx context.Context, offset int64) (extent, error)
 // readStraight returns a function for a reader that goes on where it has ended. It fetches ahead, and doesn't fill the cache.
 func (p *Partition) readStraight() readFunc {
 	f := p.s.newFetcher(p)
-	f.skipsCache = true
+	f.caching = source.SkipsCache
 	return func(ctx context.Context, offset int64) (extent, error) { return f.read(ctx, offset, scanBytes) }
 }

@@ -77,7 +77,7 @@ func TestSearchWindowStaysSmall(t *testing.T) {
 		p := c.openWide(t, 1, 1<<20)[0]
 		w := p.s.searchWindow
 		read := func() float64 {
-			if _, err := p.readInWindow(t.Context(), 0, 1, false); err != nil {
+			if _, err := p.readInWindow(t.Context(), 0, 1, source.FillsCache); err != nil {
 				t.Fatal(err)
 			}
 			_, size := w.state()

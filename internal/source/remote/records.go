@@ -120,7 +120,7 @@ func (r *Record) describe(ctx context.Context, c extent) error {
 // fetch returns an extent with the record's offset.
 func (r *Record) fetch(ctx context.Context) (extent, error) {
 	if r.isOfKey && r.offset >= r.p.state().end {
-		return r.p.readUncommitted(ctx, r.offset)
+		return r.p.readUncommitted(ctx, r.offset, 1)
 	}
 	return r.p.read(ctx, r.offset, 1)
 }

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/fetched"
 )
 
@@ -36,7 +37,7 @@ func newSearchWindow() *searchWindow {
 }
 
 // readInWindow is like readMaybeCaching, but first waits for room in the window.
-func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int, skipsCache bool) (extent, error) {
+func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int, caching source.Caching) (extent, error) {
 	w := p.s.searchWindow
 	weight, err := w.acquire(ctx, maxBytes)
 	if err != nil {
@@ -45,7 +46,7 @@ func (p *Partition) readInWindow(ctx context.Context, offset int64, maxBytes int
 	defer w.room.Release(weight)
 	begun := time.Now()
 	before, _ := w.state()
-	c, err := p.readMaybeCaching(ctx, offset, maxBytes, skipsCache)
+	c, err := p.readMaybeCaching(ctx, offset, maxBytes, caching)
 	if isCached := c.fetched.Before(begun); !isCached {
 		w.note(before, c.size, time.Since(begun))
 	}

@@ -73,9 +73,9 @@ func offsetAfter(batches []byte) (end int64) {
 	return end
 }
 
-// readUncommitted is a readFunc for offsets behind an open transaction. Its extent also has records that don't count.
-func (p *Partition) readUncommitted(ctx context.Context, offset int64) (extent, error) {
-	batches, err := p.fetchUncommitted(ctx, offset, leastKeyFetch)
+// readUncommitted is like read, for offsets behind an open transaction. Its extent also has records that don't count.
+func (p *Partition) readUncommitted(ctx context.Context, offset int64, maxBytes int) (extent, error) {
+	batches, err := p.fetchUncommitted(ctx, offset, maxBytes)
 	if err != nil {
 		return extent{}, err
 	}

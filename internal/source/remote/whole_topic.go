@@ -70,12 +70,12 @@ func (t *Topic) askBounds(ctx context.Context, parts []*Partition, ask func(cont
 	return nil
 }
 
-func (s *Store) newReader(of source.Partition, caches bool) source.Reader {
+func (s *Store) newReader(of source.Partition, caching source.Caching) source.Reader {
 	p := of.(*Partition)
 	log := p.state()
 	end := tree.End{TopicID: p.topic.incarnation, Partition: p.tp.Partition, Start: log.start, Offset: log.end, Truncations: log.truncations}
 	f := s.newFetcher(p)
-	f.skipsCache = !caches
+	f.caching = caching
 	return fetched.NewCatalog(nil, s.budget).State(p.tp.Topic, end, f).Reader
 }
 

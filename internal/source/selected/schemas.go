@@ -48,7 +48,7 @@ func (s *Store) LookUpSchemas(ctx context.Context, tp naming.TopicPartition, isF
 // lookUp is LookUpSchemas for a range of offsets. It returns how far it has got.
 func (s *Store) lookUp(ctx context.Context, p source.Partition, from, to int64, isFound func() bool) (next int64, _ error) {
 	partSize := func(*source.Scan) (int, error) { return 1 << 20, nil }
-	scan := source.Scan{Log: s.can.WholeTopics.NewReader(p, false), From: from, To: to, PartSize: partSize}
+	scan := source.Scan{Log: s.can.WholeTopics.NewReader(p, source.SkipsCache), From: from, To: to, PartSize: partSize}
 	schemas := p.Formatter(format.JSONL).Schemas
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
