@@ -41,7 +41,7 @@
 //	node_topics.go       topics, with
 //	  node_topic_files.go  the files that read all their partitions; node_topic_view.go: their views, from package topictext
 //	  node_config.go     their settings, with config_text.go
-//	  node_keys.go       their keys, with node_keys_reader.go
+//	  node_keys.go       their keys; node_key.go: the file of one, with node_key_reader.go
 //	node_groups.go       consumer groups, with node_committed.go, node_commit.go, node_unread.go and node_group_status.go
 //	node_raw.go          segments
 //

@@ -44,11 +44,13 @@ var readmeExamples = []struct {
 	{reads, `head -1 orders-0/records.jsonl          read the first record as JSON; the file has all records`},
 	{reads, `cat orders-0/decoded.jsonl              read all values as JSON, also Avro and Protobuf`},
 	{reads, `cat topics/orders/values                read all partitions of a topic, in the order of time`},
+	{reads, `cat topics/orders/rows.jsonl            read it as rows with time, key and value, for DuckDB, Polars or pandas`},
+	{reads, `cat topics/users/latest.rows.jsonl      read the newest record of each key`},
 	{reads, `cat topics/orders/time/-15m..           read the last 15 minutes of all partitions`},
 	{reads, `cat topics/orders/follow                wait for new records in all partitions`},
 	{reads, `klogfs cat --grep tea . orders          search all partitions of a topic, in the order of time`},
 	{logDirs, `ls -l orders-0/segments/                list the segment files, as they are on disk`},
-	{logDirs, `cat topics/users/keys/42                read the newest value of a key in a compacted topic`},
+	{reads, `cat topics/users/keys/42                read the newest value of a key in a compacted topic`},
 	{writes, `klogfs consume --group g . orders -- wc -l  give unread records to a command, and commit them if it succeeds`},
 	{reads, `cat groups/<group>/orders-0/unread      read what a group has not read yet; reading never commits`},
 	{writes, `echo 5 > groups/<group>/orders-0/offset  commit the next offset that the group reads`},
@@ -69,9 +71,10 @@ A record has three files: offset/<n>, offset/<n>.json and offset/<n>.key have it
 value, the whole record and its key. offset/earliest and offset/latest are the
 first and the last record. Times look like time/2026-12-17T14:00, time/14:00 or
 time/-15m, or as date -Is prints them. You can leave out either end of a range,
-and add .jsonl or .tsv to get whole records, or .decoded.jsonl for decoded values.
+and add .jsonl or .tsv to get whole records, .decoded.jsonl for decoded values, or
+.rows.jsonl for rows. A topic's latest takes the same endings.
 
-ls hides follow, follow.jsonl and follow.decoded.jsonl, because they never end.
+ls hides follow and its other formats, such as follow.jsonl, because they never end.
 Each record is in several files, so search one of them rather than a directory.
 tail reads all of a topic's view first. For a large topic, use cat follow, or
 tail -f time/-5m..
@@ -81,8 +84,10 @@ klogfs cat --follow --group GROUP --commit-on-read instead.
 
 const readmeCluster = `
 Records are fetched when you read them. ls shows estimated sizes for a topic's views,
-and for other files of more than 1 MB. raw/, segments/ and keys/ need all records, so
-they don't exist here. For them, copy the cluster with klogfs mirror, and mount the copy.
+and for other files of more than 1 MB. raw/ and segments/ need all records, so they don't
+exist here. For them, copy the cluster with klogfs mirror, and mount the copy.
+
+A compacted topic has keys/, but ls hides it: the first lookup there fetches the whole topic.
 `
 
 const readmeWithoutEvents = `

@@ -114,6 +114,7 @@ func (s *Search) fill(ctx context.Context, b *openBatch, r span, limit int64) er
 	b.Records += turn.found
 	b.room.Records -= turn.found
 	s.found += turn.found
+	s.failures.rowless.add(&turn.failures.rowless)
 	s.incomplete = s.incomplete || turn.incomplete
 	s.hasMissed = s.hasMissed || turn.hasMissed
 	return err

@@ -113,7 +113,7 @@ func (j *job) appendLine(dst []byte, h *batch.Header, r *batch.Record) []byte {
 // mayLackLine reports whether canPrint must look at the records of a batch. The text of a Merger keeps the reason in place of a row.
 func (j *job) mayLackLine(recs *batch.Records) bool {
 	f := &j.s.format
-	canFail := f.Format == format.Decoded || f.Format == format.Rows && j.s.put == nil
+	canFail := f.Format == format.Decoded || f.Format == format.Rows && !j.s.isStrict
 	return canFail && f.MayBeEncoded(recs, true, true)
 }
 

@@ -78,7 +78,7 @@ type Search struct {
 	readers  *semaphore.Weighted
 	fetches  *fetchLimit
 	budget   *Budget
-	// isStrict is set if a partition that can't be read ends the search.
+	// isStrict is set for a Merger. A partition that can't be read ends its search.
 	isStrict bool
 	// cutsFetches is the result of gainsFromCutting.
 	cutsFetches bool

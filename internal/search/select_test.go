@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -236,4 +237,20 @@ func TestLatestDuringCompaction(t *testing.T) {
 		return log.Read(ctx, only, size)
 	}}
 	run(t, cleaned, opts).check(t, "0\n2\n", search.ErrIncomplete, "t-0 lacks the newest record of 1 key, because compaction has removed it")
+}
+
+// TestLatestOvertakenByCleaner checks that a key is found if the cleaner removes its only record before the first pass gets there.
+func TestLatestOvertakenByCleaner(t *testing.T) {
+	put := func(offset int64, key string) []byte {
+		return testbatch.At(t, offset, batch.BuilderOptions{}, func(b *batch.Builder) { b.Append(1, []byte(key), fmt.Append(nil, key, offset), nil) })
+	}
+	src, opts := newFake(newLog(0)), allValues()
+	src.logs[0].batches = [][]byte{put(0, "a"), put(1, "b"), put(2, "c")}
+	opts.Latest = true
+	clean := sync.OnceFunc(func() { src.logs[0].batches = [][]byte{put(0, "a"), put(2, "c"), put(3, "b")} })
+	cleaned := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
+		clean()
+		return log.Read(ctx, only, size)
+	}}
+	run(t, cleaned, opts).check(t, "a0\nc2\nb3\n", nil)
 }

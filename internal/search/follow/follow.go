@@ -189,6 +189,10 @@ func (f *follower) run(ctx context.Context) error {
 func (f *follower) explainEIO(err error) error {
 	var record struct{ Decoded struct{ Error string } }
 	isWhole := (f.Format == format.Decoded || f.Format == format.Rows) && tree.ReadJSON(f.recordPath(f.next), &record) == nil
+	if isWhole && record.Decoded.Error != "" && f.Format == format.Rows {
+		return fmt.Errorf("it can't be decoded: %s: continue with --from %d if the schemas can be read again; otherwise mount with --on-corrupt skip",
+			usertext.Escape(record.Decoded.Error), f.next)
+	}
 	if isWhole && record.Decoded.Error != "" {
 		return fmt.Errorf("it can't be decoded now: %s: when the schemas can be read again, continue with --from %d",
 			usertext.Escape(record.Decoded.Error), f.next)

@@ -295,7 +295,7 @@ func (t *Topic) noteKeysUsed() {
 	k := &t.keys
 	k.used.Store(time.Now().UnixNano())
 	if k.idle == nil {
-		k.idle = time.AfterFunc(t.s.keysIdleTime, t.dropIdleKeys)
+		k.idle = time.AfterFunc(keysIdleTime, t.dropIdleKeys)
 	}
 }
 
@@ -305,7 +305,7 @@ func (t *Topic) dropIdleKeys() {
 		return
 	}
 	defer k.turn.Release(1)
-	if left := t.s.keysIdleTime - time.Since(time.Unix(0, k.used.Load())); left > 0 {
+	if left := keysIdleTime - time.Since(time.Unix(0, k.used.Load())); left > 0 {
 		k.idle.Reset(left)
 		return
 	}

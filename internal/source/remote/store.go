@@ -55,9 +55,8 @@ type Store struct {
 	nextRoom     *semaphore.Weighted
 	searchWindow *searchWindow
 	// keyed has each *Topic with indexes of keys. They share keyBudget.
-	keyed        sync.Map
-	keyBudget    *keys.Budget
-	keysIdleTime time.Duration
+	keyed     sync.Map
+	keyBudget *keys.Budget
 
 	fetches, fetchedBytes, producedBatches atomic.Int64
 	// searchedBytes is the total for the trafficShare of each fetcher.
@@ -101,7 +100,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		catalog: catalog{peers: cluster.NewPeers(client.Seeds()), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
 		indexes: lru.NewShared[indexKey, *index](indexesMemory), located: lru.NewShared[uint32, extent](locatedMemory),
 		nextRoom: semaphore.NewWeighted(nextMemory), searchWindow: newSearchWindow(),
-		keyBudget: keys.NewBudget(cmp.Or(opts.KeyMemory, keyMemory), nil, ""), keysIdleTime: keysIdleTime,
+		keyBudget: keys.NewBudget(cmp.Or(opts.KeyMemory, keyMemory), nil, ""),
 	}
 	s.fetchRoom.left.Store(fetchMemory)
 	s.decodeRoom.left.Store(min(decodePerCore*int64(runtime.GOMAXPROCS(0)), opts.DecodeBudget/8))

@@ -1,0 +1,121 @@
+package keys
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/naming"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
+)
+
+// TestKeyInSeveralPartitions checks that the latest timestamp wins, also that of a tombstone, as after partitions were added.
+func TestKeyInSeveralPartitions(t *testing.T) {
+	d := testlog.NewDir(t.TempDir(), true)
+	budget := NewBudget(1<<20, disk.OS{}, "")
+	var topic Stored
+	var partitions []*produce.Producer
+	for i := range int32(3) {
+		p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t", Partition: i}))
+		partitions = append(partitions, p)
+		topic = append(topic, NewFollower(p.Log, budget, false))
+	}
+	k := []byte("k")
+	home := produce.PartitionForKey(k, 3)
+	other, third := (home+1)%3, (home+2)%3
+	const none = -1
+	for _, step := range []struct {
+		to        int
+		timestamp int64
+		value     []byte
+		want      int
+	}{
+		{other, 10, k, other},
+		{home, 20, nil, none},
+		{third, 15, k, none},
+		{home, 30, k, home},
+		{other, 40, nil, none},
+		{third, 50, k, third},
+		{home, 50, k, home},
+	} {
+		if _, err := partitions[step.to].Append(format.ProducerRecord{Timestamp: step.timestamp, Key: k, Value: step.value}); err != nil {
+			t.Fatal(err)
+		}
+		at, _, err := topic.Find(k)
+		if errors.Is(err, layout.ErrNoRecord) {
+			at, err = none, nil
+		}
+		listed, listErr := listAll(t, topic)
+		if at != step.want || err != nil || listErr != nil || len(listed) != min(step.want+1, 1) {
+			t.Errorf("after %+v: found in %d, %v, and listed %q, %v", step, at, err, listed, listErr)
+		}
+	}
+}
+
+// TestKeyBeforeDamage checks that a key doesn't get an older value if its newest one may be damaged.
+func TestKeyBeforeDamage(t *testing.T) {
+	p := newTopic(t, nil)
+	p.put("a", []byte("old"))
+	p.put("a", []byte("damaged"))
+	p.put("b", []byte("later"))
+	name := p.Segments()[0].Path(layout.SuffixLog)
+	log, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log[bytes.Index(log, []byte("damaged"))] ^= 1
+	fixture.WriteFile(t, name, log)
+
+	for _, key := range []string{"a", "unknown"} {
+		if _, _, err := p.Find([]byte(key)); !batch.IsCorruption(err) {
+			t.Errorf("the key %s: %v", key, err)
+		}
+	}
+	if _, _, err := p.Find([]byte("b")); err != nil {
+		t.Error(err)
+	}
+	if _, err := listAll(t, p.Stored); !batch.IsCorruption(err) {
+		t.Errorf("the list ends with %v", err)
+	}
+	p.Stored[0] = NewFollower(p.Log, NewBudget(1<<20, disk.OS{}, ""), true)
+	if diff := cmp.Diff(map[string]string{"a": "old", "b": "later"}, p.list()); diff != "" {
+		t.Errorf("if damage is skipped: %s", diff)
+	}
+}
+
+// TestTombstonesDontPileUp checks that an index doesn't grow with the keys that were deleted long ago.
+func TestTombstonesDontPileUp(t *testing.T) {
+	p := newTopic(t, nil)
+	const rounds, each = 6, 10_000
+	for round := range rounds {
+		records := make([]format.ProducerRecord, each)
+		for i := range records {
+			records[i] = format.ProducerRecord{Timestamp: -1, Key: fmt.Append(nil, round, "/", i)}
+		}
+		if _, err := p.Append(records...); err != nil {
+			t.Fatal(err)
+		}
+		if err := p.Stored[0].CatchUp(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	before := p.Stored[0].table.used
+	if _, err := p.DeleteRecords(partition.HighWatermark); err != nil { // in place of the cleaner
+		t.Fatal(err)
+	}
+	p.put("k", []byte("v"))
+	if listed := p.list(); len(listed) != 1 || before != rounds*each || p.Stored[0].table.used != 1 {
+		t.Errorf("%v, with %d entries, and %d before", listed, p.Stored[0].table.used, before)
+	}
+}
