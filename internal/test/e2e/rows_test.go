@@ -4,9 +4,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"klogfs/batch"
@@ -138,5 +140,29 @@ func TestQueriesOnRows(t *testing.T) {
 		query := "select sum(value.weight), sum(value.amount)::int from 'topics/%[1]s/rows.jsonl'; select sum(weight) from 'topics/%[1]s/decoded.jsonl'"
 		query = fmt.Sprintf(query, topic)
 		checkOutput(t, point, `duckdb -csv -noheader -c "`+query+`"`, "154500.0,154950\n154500.0")
+	}
+}
+
+// TestCookbookInPython runs the cookbook's recipe for Polars and pandas.
+func TestCookbookInPython(t *testing.T) {
+	fixture.Long(t)
+	t.Parallel()
+	require(t, "/dev/fuse", "bash")
+	page, err := os.ReadFile(filepath.Join(fixture.Root(t), "docs/cookbook.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, recipe, _ := strings.Cut(string(page), "```python\n")
+	recipe, _, _ = strings.Cut(recipe, "```")
+	dir := t.TempDir()
+	mustRun(t, dir, `mkdir data; klogfs topic create data sales; seq -f '{"qty":%g}' 100 | klogfs produce data sales`)
+	if err := os.Symlink(mount(t, filepath.Join(dir, "data")), filepath.Join(dir, "log")); err != nil {
+		t.Fatal(err)
+	}
+	cmd := kafkatest.Python(t, filepath.Join(fixture.Root(t), "internal/test/everyday/testdata/queries.py"))
+	cmd.Args = []string{cmd.Path, "-S", "-c", recipe}
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != "5050\n5050\n" {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
