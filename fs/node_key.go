@@ -102,7 +102,6 @@ func (n *keyNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAt
 
 // Open opens the value for reading, or a new value for writing.
 func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
-	n.m.foundKeys.Delete(kernel.Thread(ctx))
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return n.openToWrite(ctx, flags)
 	}

@@ -104,11 +104,10 @@ func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	}
 	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.IsOpen(f.id) // must come first: the record may be appended in between
-	r, err := n.find(ctx, f, name)
+	err := n.find(ctx, f, name)
 	if err != nil && (!errors.Is(err, layout.ErrNoRecord) || !written) {
 		return nil, n.m.errno("look up key", f.name, err)
 	}
-	f.r = r
 	f.attr(&out.Attr)
 	return n.NewInode(ctx, f, f.version(ctx, written)), 0
 }
@@ -120,24 +119,27 @@ type foundKey struct {
 	err  error
 }
 
-// find returns the newest record of a key for a lookup. If the kernel has another node for the name, it drops that, and repeats the
-// lookup at once. That must not take further round trips.
-func (n *keysNode) find(ctx context.Context, f *keyNode, name string) (*recordNode, error) {
+// find gives a node the newest record of its key. If the kernel has another node for the name, it drops that, and repeats the lookup
+// at once. That must not take further round trips.
+func (n *keysNode) find(ctx context.Context, f *keyNode, name string) (err error) {
 	const longestRepeat = 10 * time.Millisecond
 	thread := kernel.Thread(ctx)
-	if last, ok := n.m.foundKeys.LoadAndDelete(thread); ok && last.(*foundKey).file == f.id {
-		return last.(*foundKey).r, last.(*foundKey).err
+	kept, _ := n.m.foundKeys.LoadAndDelete(thread)
+	if last, ok := kept.(*foundKey); ok && last.file == f.id {
+		f.r = last.r
+		return last.err
 	}
 	begun := time.Now()
-	r, err := f.record(ctx)
-	f.r = r
-	old := n.GetChild(name)
-	if n.m.info.Slow() && thread != 0 && old != nil && old.StableAttr() != f.version(ctx, n.m.writing.IsOpen(f.id)) {
-		found := &foundKey{f.id, r, err}
+	f.r, err = f.record(ctx)
+	if !n.m.info.Slow() || thread == 0 {
+		return err
+	}
+	if old := n.GetChild(name); old != nil && old.StableAttr() != f.version(ctx, n.m.writing.IsOpen(f.id)) {
+		found := &foundKey{f.id, f.r, err}
 		n.m.foundKeys.Store(thread, found)
 		time.AfterFunc(min(time.Since(begun)/2, longestRepeat), func() { n.m.foundKeys.CompareAndDelete(thread, found) })
 	}
-	return r, err
+	return err
 }
 
 // Create creates the file of a key that has no value. The key gets one when the file is closed.
@@ -147,11 +149,11 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	case !n.log.Writable():
 		return nil, nil, 0, syscall.EROFS
 	case !ok:
+		n.m.refused(n.pathOf(name), errors.New("no key has this name: write % as %25, and encode only /, control characters and bytes that aren't UTF-8"))
 		return nil, nil, 0, syscall.EINVAL
 	case isTemporary(flags):
 		return nil, nil, 0, n.refuse(n.pathOf(name), writing.ErrTemporary)
 	}
-	n.m.foundKeys.Delete(kernel.Thread(ctx))
 	f := n.file(ctx, name, []byte(key))
 	if n.m.admitGuest(ctx, f.id, flags) {
 		f.guest = n.m.guestOf(ctx, f.id)
@@ -186,7 +188,7 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	}
 	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.Unlink(ctx, f.id)
-	n.m.foundKeys.Delete(kernel.Thread(ctx))
+	n.m.forgetLooks(kernel.Thread(ctx))
 	err := n.m.untilEnded(ctx, func(ctx context.Context) error { return n.log.DeleteKey(ctx, []byte(key)) })
 	if written && errors.Is(err, layout.ErrNoRecord) {
 		return 0

@@ -31,7 +31,7 @@ func (m *Mount) newTopicTexts() *topictext.Texts {
 	return topictext.New(topictext.Options{
 		Source: m.can.WholeTopics, Info: m.info, MostJump: mostJump, Grace: m.opts.Grace, AwaitWriters: m.awaitReleases, Log: m.log,
 		WarnOfLatest: func(topic string, warning error) {
-			m.warn(path.Join(tree.TopicsDir, topic, nameLatest), 0, "it leaves out records", strings.ReplaceAll(warning.Error(), "\n", "; "))
+			m.warn(path.Join(tree.TopicsDir, topic, nameLatest), 0, "as klogfs cat would say", strings.ReplaceAll(warning.Error(), "\n", "; "))
 		},
 	})
 }

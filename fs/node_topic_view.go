@@ -106,6 +106,16 @@ func (n *topicViewNode) keepForNextOpen(thread caller.ID, text *topictext.Text) 
 	time.AfterFunc(sameCall, func() { n.m.justMeasured.CompareAndDelete(n.by(thread), text) })
 }
 
+// forgetLooks is called when a thread begins to change records. What it has just looked up would be older than that.
+func (m *Mount) forgetLooks(thread caller.ID) {
+	m.foundKeys.Delete(thread)
+	for by := range m.justMeasured.Range {
+		if by.(viewBy).thread == thread {
+			m.justMeasured.Delete(by)
+		}
+	}
+}
+
 // openInProcess returns the file that the process of a thread has open under the view's name, or nil.
 func (n *topicViewNode) openInProcess(thread caller.ID) *viewHandle {
 	open := n.m.openViews.like(&n.viewNode)
@@ -136,7 +146,7 @@ func (n *topicViewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fus
 	if errors.Is(err, fs.ErrClosed) { // no file is open, or it was closed since
 		text = n.newText()
 		size, err = n.stat(ctx, program, text, text, nil)
-		if err == nil && size.exact && thread != 0 && !n.isLatest { // a state can't grow by the records that come before the open
+		if err == nil && size.exact && thread != 0 {
 			n.keepForNextOpen(thread, text)
 		}
 	}

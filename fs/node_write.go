@@ -168,6 +168,7 @@ func (n *writeNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, ui
 }
 
 func (n *writeNode) handle(ctx context.Context, flags uint32) (writing.Handle, syscall.Errno) {
+	n.m.forgetLooks(kernel.Thread(ctx))
 	return n.m.writing.Open(ctx, writing.Node{
 		Path: n.path, To: n.to, NewWriter: n.open, File: n.id, ID: n.StableAttr(), InProc: n.descriptor(flags), IsGuest: n.guest != nil,
 	}, flags)

@@ -169,7 +169,7 @@ func TestMountOfAnyStore(t *testing.T) {
 	defer m.Detach()
 	for command, want := range map[string]string{
 		"ls":                                  "README\nerrors\ngroups\nmetrics\nstatus.json\nt-0\ntopics\n",
-		"ls t-0":                              "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.batch\nwrite.blob\nwrite.decoded.jsonl\nwrite.jsonl\nwrite.tsv\n",
+		"ls t-0":                              "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nrows.jsonl\nstatus.json\ntime\nvalues\nwrite\nwrite.batch\nwrite.blob\nwrite.decoded.jsonl\nwrite.jsonl\nwrite.tsv\n",
 		"cat t-0/offset/1":                    "one",
 		"ls raw control":                      "",
 		"grep -c inotify.:.false status.json": "1\n", // a Go program has no child

@@ -44,7 +44,8 @@ func Tree() []Part {
 				"topics/<topic>/rows.jsonl topics/<topic>/time/<t1>..<t2>",
 				"The same views for all partitions, in the order of time, as `klogfs cat` prints them."),
 			file("topics/<topic>/latest topics/<topic>/latest.rows.jsonl",
-				"The current state: each key's newest record, without tombstones. It takes all endings of ranges. `ls` shows only the second, in a compacted topic."),
+				"The current state: each key's newest record, without tombstones. "+
+					"There are also `latest.jsonl`, `latest.tsv` and `latest.decoded.jsonl`. `ls` shows only `latest.rows.jsonl`, in a compacted topic."),
 			file("topics/<topic>/follow topics/<topic>/follow.jsonl topics/<topic>/follow.decoded.jsonl topics/<topic>/follow.rows.jsonl",
 				"The new records of all partitions, also of those that are added later. `ls` hides them."),
 			file("<p>/schema/<id> <p>/schema/<subject>.latest", "A schema with its references, or a subject's latest ID, as JSON. `ls` hides them."),

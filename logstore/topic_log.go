@@ -193,6 +193,16 @@ func (t *TopicLog) FindKey(key []byte) (*Partition, record.Location, error) {
 	return parts[i], l, err
 }
 
+// LastOfKey returns the newest record of a key that the indexes have, which may be a tombstone. It reads no new records.
+func (t *TopicLog) LastOfKey(key []byte) (keys.Place, error) {
+	parts := t.Partitions()
+	if len(parts) == 0 {
+		return keys.Place{}, fmt.Errorf("%s: %w", t.name, layout.ErrDeleted)
+	}
+	at, _, err := t.s.keyIndexes(parts).Newest(key)
+	return at, err
+}
+
 // DeleteKey appends a tombstone for a key to each partition that has a value for it. It returns ErrNoRecord if there is none.
 func (t *TopicLog) DeleteKey(key []byte) error {
 	missing := keys.NoKey(key, t.name)

@@ -146,9 +146,10 @@ func (k *keySearch) newWalks() []keyWalk {
 // walkAll reads the keys. At a gap, the cleaner may just have removed the only record of a key in favor of one after the end. So the
 // walks then go on to the new ends, for as long as they gain on the producers.
 func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTable) error {
-	for before := int64(math.MaxInt64); ; {
+	before, isLast := int64(math.MaxInt64), false
+	for {
 		err := k.inParallel(ctx, len(walks), func(ctx context.Context, i int) error { return walks[i].run(ctx, k.Search, table) })
-		if err != nil || before == 0 || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
+		if err != nil || isLast || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
 			return err
 		}
 		ends, err := k.newEnds(ctx)
@@ -162,9 +163,7 @@ func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTabl
 				w.End = ends[i]
 			}
 		}
-		if added > before/2 {
-			added = 0 // one last time
-		}
+		isLast = added > before/2
 		before = added
 	}
 }
@@ -246,7 +245,10 @@ var ErrCompacted = errors.New("read the topic again")
 
 // scanLatest scans a part, and ends with ErrCompacted if it lacks a record.
 func (j *job) scanLatest(ctx context.Context, part source.Part) {
-	from, to, seen := max(j.only.From, part.LogStart), j.only.From, 0
+	from, to, seen := j.only.From, j.only.From, 0
+	if !j.s.isStrict { // a search reports deleted records anyway, but a file must stay one snapshot
+		from = max(from, part.LogStart)
+	}
 	j.eachBatch(ctx, part, func(j *job, recs *batch.Records) error {
 		err := j.scanBatch(recs)
 		recs.Reset()
@@ -261,8 +263,8 @@ func (j *job) scanLatest(ctx context.Context, part source.Part) {
 		to = j.only.To
 	}
 	if gone := j.s.latest.countBetween(from, to) - seen; gone > 0 && j.err == nil {
-		lacking := usertext.Count(gone, "key", "keys")
-		j.err = fmt.Errorf("%s lacks the newest record of %s, because compaction has removed it meanwhile: %w", j.s.TopicPartition, lacking, ErrCompacted)
+		lacking := usertext.Count(gone, "record", "records")
+		j.err = fmt.Errorf("%s lacks %s that compaction or retention has removed meanwhile: %w", j.s.TopicPartition, lacking, ErrCompacted)
 	}
 }
 

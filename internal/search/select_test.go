@@ -236,7 +236,7 @@ func TestLatestDuringCompaction(t *testing.T) {
 		}
 		return log.Read(ctx, only, size)
 	}}
-	run(t, cleaned, opts).check(t, "0\n2\n", search.ErrIncomplete, "t-0 lacks the newest record of 1 key, because compaction has removed it")
+	run(t, cleaned, opts).check(t, "0\n2\n", search.ErrIncomplete, "t-0 lacks 1 record that compaction or retention has removed")
 }
 
 // TestLatestOvertakenByCleaner checks that a key is found if the cleaner removes its only record before the first pass gets there.

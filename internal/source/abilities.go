@@ -95,6 +95,8 @@ type KeyedTopic interface {
 	AwaitKeys(ctx context.Context) error
 	// KeysStatus returns the progress of reading the keys. On a disk, it starts that. A cluster has none before the first lookup.
 	KeysStatus() *keys.Status
+	// LastOfKey returns the newest record or tombstone of a key that lookups have seen. Without one, its timestamp is 0.
+	LastOfKey(key []byte) (keys.Place, error)
 	// These see all that was committed before the call. Without a value for the key, they return layout.ErrNoRecord.
 	Keys(ctx context.Context) (*keys.List, error)
 	FindKey(ctx context.Context, key []byte) (Partition, Record, error)

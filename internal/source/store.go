@@ -214,6 +214,8 @@ type ValueWriter interface {
 	Writer
 	// Begin sets the value to start from.
 	Begin(value []byte)
+	// Supersede makes the record count as newer than one of its key in a partition, with a timestamp.
+	Supersede(partition int, timestamp int64)
 	WriteAt(b []byte, off int64) (int, error)
 	ReadAt(b []byte, off int64) int
 	Truncate(size int64) error

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -14,27 +15,22 @@ import (
 	"klogfs/internal/base/usertext"
 )
 
-// A record whose value can't be decoded has no row. In its place, the text has a line of noRow and the reason, so that it can be
-// measured and has positions like any other. Whoever passes text on to a program must end it there: see CutAtUndecoded.
-const noRow = 0 // JSON never has this byte
+// A record whose value can't be decoded has no row. In its place, the text has a line with the reason, so that it can be measured and
+// has positions like any other. Whoever passes text on to a program must end it there: see CutAtUndecoded. noRow comes before each
+// byte of that line, because a read may begin anywhere. JSON never has this byte.
+const noRow = "\x00"
 
-// An UndecodedError tells why a record has no row.
-type UndecodedError string
-
-// Error returns the reason.
-func (e UndecodedError) Error() string { return string(e) }
-
-// CutAtUndecoded returns a part of a text up to the first record that has no row, and an UndecodedError if there is one.
+// CutAtUndecoded returns a part of a text up to the first record that has no row, and the reason if there is one.
 func (f Format) CutAtUndecoded(text []byte) ([]byte, error) {
 	if f != Rows {
 		return text, nil
 	}
-	rows, rest, found := bytes.Cut(text, []byte{noRow})
+	rows, rest, found := bytes.Cut(text, []byte(noRow))
 	if !found {
 		return text, nil
 	}
 	reason, _, _ := bytes.Cut(rest, []byte{'\n'})
-	return rows, UndecodedError(reason)
+	return rows, errors.New(strings.ReplaceAll(string(reason), noRow, ""))
 }
 
 // UndecodedAdvice is for a value that can't be decoded although the schemas can be read.
@@ -61,7 +57,9 @@ func (w *textWriter) writeRowOrReason(f *Formatter, r *batch.Record) {
 	} else if f.SkipsUndecoded {
 		return
 	}
-	w.b = fmt.Appendf(w.b, "%coffset %d of %s: %s; %s\n", noRow, r.Offset, f.TopicPartition, reason, advice)
+	for _, c := range fmt.Appendf(nil, "offset %d of %s: %s; %s\n", r.Offset, f.TopicPartition, reason, advice) {
+		w.b = append(w.b, noRow[0], c)
+	}
 }
 
 // writeRow writes nothing if it fails.

@@ -93,6 +93,11 @@ func TestRecordsWithoutRow(t *testing.T) {
 		if !strings.Contains(string(row), c.row) || (c.row == "") != (len(row) == 0) {
 			t.Errorf("%+v: the row is %q", c, row)
 		}
+		for at := 0; c.err != "" && at < len(line)-1; at++ {
+			if _, err := Rows.CutAtUndecoded([]byte(line[at : at+2])); err == nil {
+				t.Fatalf("%+v: a read at %d doesn't fail", c, at)
+			}
+		}
 		if (c.err == "") != (err == nil) || !strings.Contains(fmt.Sprint(err), c.err) {
 			t.Errorf("%+v: the error is %v", c, err)
 		}

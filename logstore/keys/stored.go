@@ -35,12 +35,10 @@ func (t Stored) Await(ctx context.Context) error {
 // Find returns the newest record of a key and the number of its partition, as Topic.Newest chooses it. It returns ErrNoRecord if the
 // key has no records, or if the newest one is a tombstone.
 func (t Stored) Find(key []byte) (int, record.Location, error) {
-	topic := t.topic()
-	home := topic.home(key)
-	if err := t.catchUp(key, home); err != nil {
-		return home, record.Location{}, err
+	if err := t.catchUp(); err != nil {
+		return 0, record.Location{}, err
 	}
-	at, hasValue, err := topic.Newest(key)
+	at, hasValue, err := t.Newest(key)
 	f := t[at.Partition]
 	if err == nil {
 		err = f.damageAfter(at.Offset)
@@ -55,34 +53,26 @@ func (t Stored) Find(key []byte) (int, record.Location, error) {
 	return at.Partition, l, err
 }
 
-// catchUp reads the new records. If the key is in its home partition, it takes no close look at the others, and goes by their older
-// records if the new ones can't be read. So a damaged partition doesn't fail the keys of the others.
-func (t Stored) catchUp(key []byte, home int) error {
-	if err := t[home].CatchUp(); err != nil {
-		return err
-	}
-	isAtHome, err := t[home].HasValue(key)
-	for i, f := range t {
-		switch {
-		case err != nil, i == home:
-		case !isAtHome:
-			err = f.CatchUp()
-		case f.next.Load() < f.log.EndOffset():
-			_, _ = f.IndexedEnd() // Follow logs the error
+// catchUp reads the new records of all partitions, because any of them may have a key.
+func (t Stored) catchUp() error {
+	for _, f := range t {
+		if err := f.CatchUp(); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // List starts a list of all keys.
 func (t Stored) List() (*List, error) {
-	for _, f := range t { // a key may be in several partitions, so all indexes must be up to date
-		if err := f.CatchUp(); err != nil {
-			return nil, err
-		}
+	if err := t.catchUp(); err != nil {
+		return nil, err
 	}
 	return t.topic().List()
 }
+
+// Newest is like that of a Topic. It reads no new records.
+func (t Stored) Newest(key []byte) (_ Place, hasValue bool, _ error) { return t.topic().Newest(key) }
 
 // Status returns how much of the topic has been read.
 func (t Stored) Status() *Status {

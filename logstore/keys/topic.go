@@ -13,10 +13,10 @@ type Topic struct {
 	Partitioner partitioner.Partitioner
 }
 
-// A Place is where a record is.
+// A Place is where a record is, and its time.
 type Place struct {
-	Partition int
-	Offset    int64
+	Partition         int
+	Offset, Timestamp int64
 }
 
 // NoKey returns the error for a key that has no value in a topic or a partition with a name.
@@ -31,7 +31,7 @@ func NoKey(key []byte, name string) error {
 // then the first one.
 func (t Topic) Newest(key []byte) (_ Place, hasValue bool, _ error) {
 	part, e, err := t.newest(t.Indexes[0].hash(key), t.home(key))
-	return Place{part, e.offset()}, e.hasValue(), err
+	return Place{part, e.offset(), e.timestamp}, e.hasValue(), err
 }
 
 func (t Topic) newest(hash uint64, home int) (part int, newest entry, _ error) {

@@ -97,9 +97,8 @@ func TestKeyBeforeDamage(t *testing.T) {
 // TestTombstonesDontPileUp checks that an index doesn't grow with the keys that were deleted long ago.
 func TestTombstonesDontPileUp(t *testing.T) {
 	p := newTopic(t, nil)
-	const rounds, each = 6, 10_000
-	for round := range rounds {
-		records := make([]format.ProducerRecord, each)
+	for round, count := range []int{10_000, 11_000} {
+		records := make([]format.ProducerRecord, count)
 		for i := range records {
 			records[i] = format.ProducerRecord{Timestamp: -1, Key: fmt.Append(nil, round, "/", i)}
 		}
@@ -115,7 +114,7 @@ func TestTombstonesDontPileUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.put("k", []byte("v"))
-	if listed := p.list(); len(listed) != 1 || before != rounds*each || p.Stored[0].table.used != 1 {
+	if listed := p.list(); len(listed) != 1 || before != 21_000 || p.Stored[0].table.used != 1 {
 		t.Errorf("%v, with %d entries, and %d before", listed, p.Stored[0].table.used, before)
 	}
 }

@@ -17,32 +17,42 @@ func route(to Target, router format.Router, r *format.ProducerRecord, partitions
 	return to.Config().Partitioner.Partition(r.Key, partitions, keyless), nil
 }
 
-// appendRecord appends a record to the partition for its key. It returns the same errors as Append.
-func appendRecord(ctx context.Context, to Target, router format.Router, r format.ProducerRecord) error {
+// choosePartition returns the partitions, and the number of the one for a record.
+func choosePartition(to Target, router format.Router, r *format.ProducerRecord) ([]Log, int, error) {
 	partitions, keyless, err := to.Choose(len(r.Value))
 	if err != nil {
-		return err
+		return nil, 0, err
 	}
 	if len(r.Key) > 0 {
 		keyless = 0 // if the partitioner ignores keys, a lookup of the key begins there
 	}
-	i, err := route(to, router, &r, len(partitions), keyless)
+	i, err := route(to, router, r, len(partitions), keyless)
 	if err != nil {
-		return fmt.Errorf("append to %s: %w", to.Name(), err)
+		return nil, 0, fmt.Errorf("append to %s: %w", to.Name(), err)
 	}
-	encoding := partitions[i].Encoding()
+	return partitions, i, nil
+}
+
+// appendRecord appends a record to a partition of a target. It returns the same errors as Append.
+func appendRecord(ctx context.Context, to Target, log Log, r format.ProducerRecord) error {
+	encoding := log.Encoding()
 	e := newEncoder(encoding.Config, encoding.Now)
 	defer e.release()
 	if err := cmp.Or(e.addRecord(&r, 1), e.finish()); err != nil {
 		return fmt.Errorf("append to %s: %w", to.Name(), err)
 	}
-	_, err = partitions[i].StoreBatches(ctx, e.data, e.batches, e.now)
+	_, err := log.StoreBatches(ctx, e.data, e.batches, e.now)
 	return err
 }
 
 // AppendTombstone appends a tombstone for a key to a partition.
 func AppendTombstone(ctx context.Context, to Target, key []byte) error {
-	return appendRecord(ctx, to, nil, format.ProducerRecord{Timestamp: -1, Key: key})
+	r := format.ProducerRecord{Timestamp: -1, Key: key}
+	partitions, i, err := choosePartition(to, nil, &r)
+	if err != nil {
+		return err
+	}
+	return appendRecord(ctx, to, partitions[i], r)
 }
 
 // Append appends records with consecutive offsets and returns the offset of the first one. They are durable after Sync. It

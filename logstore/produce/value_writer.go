@@ -26,6 +26,11 @@ type ValueWriter struct {
 	// value is missing.
 	failed error
 	trial  trial
+	// older is the key's newest record so far.
+	older struct {
+		partition int
+		timestamp int64
+	}
 }
 
 // NewValueWriter returns a writer for the value of a record with the given key, or without a key
@@ -34,6 +39,13 @@ func NewValueWriter(to Target, key []byte) *ValueWriter { return &ValueWriter{to
 
 // Begin sets the value that the following writes change.
 func (w *ValueWriter) Begin(value []byte) { w.value = value }
+
+// Supersede makes the record count as newer than one of its key in a partition. Between partitions, the timestamps decide, and
+// that of another producer may be ahead.
+func (w *ValueWriter) Supersede(partition int, timestamp int64) {
+	w.older.partition = partition
+	w.older.timestamp = timestamp
+}
 
 // Write appends to the value.
 func (w *ValueWriter) Write(b []byte) (int, error) { return w.WriteAt(b, w.start+int64(len(w.value))) }
@@ -127,7 +139,15 @@ func (w *ValueWriter) FlushContext(ctx context.Context) error {
 	if value == nil {
 		value = []byte{}
 	}
-	return appendRecord(ctx, w.to, w.router, format.ProducerRecord{Key: w.key, Value: value})
+	r := format.ProducerRecord{Key: w.key, Value: value}
+	partitions, i, err := choosePartition(w.to, w.router, &r)
+	if err != nil {
+		return err
+	}
+	if i != w.older.partition && w.older.timestamp >= partitions[i].Encoding().Now {
+		r.Timestamp = w.older.timestamp + 1
+	}
+	return appendRecord(ctx, w.to, partitions[i], r)
 }
 
 // Discard loses the value, because its writer can't finish it. Writes fail until Flush. It returns the error that they

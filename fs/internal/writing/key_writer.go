@@ -215,6 +215,11 @@ func (w *keyWriter) store(ctx context.Context) error {
 			return nil
 		}
 	}
+	older, err := w.log.LastOfKey(w.key)
+	if err != nil {
+		return err
+	}
+	w.Supersede(older.Partition, older.Timestamp)
 	kept := make([]byte, w.h.size.Load())
 	w.ReadAt(kept, 0)
 	if err := w.ValueWriter.FlushContext(ctx); err != nil {

@@ -141,6 +141,14 @@ func (t *Topic) FindKey(ctx context.Context, key []byte) (source.Partition, sour
 	}
 }
 
+// LastOfKey implements source.KeyedTopic. A write must not fail if the index was dropped since its lookup.
+func (t *Topic) LastOfKey(key []byte) (at keys.Place, _ error) {
+	if logs := t.keys.all(); logs != nil {
+		at, _, _ = t.keyTopic(logs).Newest(key) // it fails only then
+	}
+	return at, nil
+}
+
 // A keyPlace is where an index has the value of a key.
 type keyPlace struct {
 	log    *keyLog
@@ -182,6 +190,7 @@ func (at keyPlace) locate(ctx context.Context, key []byte) (source.Record, error
 	var isSame bool
 	err = found.visit(ctx, c, func(_ *batch.Header, r *batch.Record) { isSame = bytes.Equal(r.Key, key) })
 	if err == nil && !isSame {
+		at.log.isDoubtful.Store(true)
 		err = fmt.Errorf("offset %d of %s has another key than before: try again: %w", at.offset, p.Name(), syscall.ESTALE)
 	}
 	return found, err
@@ -253,11 +262,11 @@ func (t *Topic) updateWithinBudget(ctx context.Context, ends keyEnds) error {
 			isNew = true
 			continue
 		}
-		err = fmt.Errorf("topic %s has %w: look up a key with klogfs cat --latest --key KEY -F -x", t.name, err)
-		if isAlone {
-			k.refusal = err
+		if !isAlone {
+			return fmt.Errorf("other topics use the memory for the keys of %s right now: %w", t.name, syscall.EAGAIN)
 		}
-		return err
+		k.refusal = fmt.Errorf("topic %s has %w: look up a key with klogfs cat --latest --key KEY -F -x", t.name, err)
+		return k.refusal
 	}
 }
 

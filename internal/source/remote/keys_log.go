@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/partition"
 )
@@ -25,13 +26,16 @@ type keyLog struct {
 	truncation *partition.Truncation
 	// The index has all records below next. Beyond that, it has those below unstable that are known to count.
 	next, unstable atomic.Int64
+	// isDoubtful is set if it may have missed tombstones, or has a record that the log hasn't.
+	isDoubtful atomic.Bool
 
 	// The topic's turn guards the rest. open has the records of each transaction without a marker below unstable, by its producer.
 	open map[int64]*keys.Index
 	// readAt is when the index was last known to be complete, or when it was begun. It is zero before that.
 	readAt time.Time
-	// mayLackTombstones is set if the cleaner may have removed some before they were read.
-	mayLackTombstones bool
+	// unconfirmed ends the records that were fetched beyond the last stable offset, and has the leader epoch of the first. The
+	// partition doesn't notice if a new leader lacks them.
+	unconfirmed *cluster.EpochEnd
 }
 
 func newKeyLog(end keyEnd) *keyLog {
@@ -55,7 +59,18 @@ func (l *keyLog) forgetOpen() {
 
 // isOutdated reports whether the index must be built again.
 func (l *keyLog) isOutdated() bool {
-	return l.mayLackTombstones || l.p.LastTruncation() != l.truncation
+	log := l.p.state()
+	return l.isDoubtful.Load() || log.truncation != l.truncation || l.unconfirmed != nil && l.unconfirmed.LeaderEpoch != log.epoch
+}
+
+// forgetDecided drops what the last stable offset has passed. The index must not be outdated.
+func (l *keyLog) forgetDecided(stable int64) {
+	if l.unstable.Load() <= stable { // the broker knows how these transactions have ended
+		l.forgetOpen()
+	}
+	if l.unconfirmed != nil && l.unconfirmed.EndOffset <= l.next.Load() {
+		l.unconfirmed = nil
+	}
 }
 
 // LogStartOffset implements keys.Log.
@@ -76,7 +91,7 @@ func (l *keyLog) readStable(ctx context.Context, read readFunc, end int64, asked
 			return err
 		}
 		if c.hasGap && !isFirst && time.Since(l.readAt).Milliseconds() > l.p.topic.settings().DeleteRetentionMs {
-			l.mayLackTombstones = true
+			l.isDoubtful.Store(true)
 			return nil
 		}
 		err = l.p.eachBatch(ctx, c.batches, func(recs *batch.Records) error { return l.index.Add(recs, from, c.next) })
@@ -93,11 +108,13 @@ func (l *keyLog) readStable(ctx context.Context, read readFunc, end int64, asked
 
 // readUnstable adds the records from the last stable offset on, except for those of transactions that aren't committed.
 func (l *keyLog) readUnstable(ctx context.Context, end keyEnd) error {
+	l.unconfirmed = cmp.Or(l.unconfirmed, &cluster.EpochEnd{LeaderEpoch: l.p.state().epoch})
 	for from := max(l.unstable.Load(), end.stable); from < end.high; from = l.unstable.Load() {
 		batches, err := l.p.fetchUncommitted(ctx, from, scanBytes)
 		if err != nil {
 			return err
 		}
+		l.unconfirmed.EndOffset = max(l.unconfirmed.EndOffset, offsetAfter(batches))
 		err = l.p.eachBatch(ctx, batches, func(recs *batch.Records) error {
 			if err := l.addUnstable(recs, from); err != nil {
 				return err

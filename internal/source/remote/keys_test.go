@@ -285,6 +285,16 @@ func TestKeysOfChangedLog(t *testing.T) {
 			c.put(0, 0, "x=1", "y=1")
 			c.put(0, 0, "x", "y")
 		},
+		"truncated behind an open transaction": func(c *keyCluster) {
+			c.put(0, 0, "gone")
+			c.put(0, 1, "open=1")
+			c.put(0, 0, "k=lost")
+			c.check("k=lost")
+			log := c.logs[0]
+			log.elect(3)
+			c.elect(0)
+			log.change(func() { log.unstable = 0 })
+		},
 		"cleaned with its tombstone": func(c *keyCluster) {
 			c.put(0, 0, "gone")
 			c.put(0, 0, "x")
@@ -304,7 +314,7 @@ func TestKeysOfChangedLog(t *testing.T) {
 					c.check("gone=1", "k=1")
 					change(c)
 					c.list()
-					if st := c.topic("t").KeysStatus(); retention == "1000" && st.Keys != 1 {
+					if st := c.topic("t").KeysStatus(); (retention == "1000" || strings.HasPrefix(name, "truncated")) && st.Keys != 1 {
 						t.Errorf("the index wasn't built again: %+v", st)
 					}
 					c.check("gone", "k=1")

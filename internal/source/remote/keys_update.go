@@ -113,9 +113,7 @@ func (t *Topic) readKeys(ctx context.Context, logs []*keyLog, ends keyEnds) erro
 	}
 	for i, end := range ends.logs {
 		l := logs[i]
-		if l.unstable.Load() <= end.stable { // the broker knows how these transactions have ended
-			l.forgetOpen()
-		}
+		l.forgetDecided(end.stable)
 		if end.high > max(end.stable, l.unstable.Load()) {
 			g.Go(func() error { return l.readUnstable(ctx, end) })
 		}

@@ -20,7 +20,7 @@ func TestVim(t *testing.T) {
 	mustRun(t, point, "mkdir topics/t; echo cleanup.policy=compact > topics/t/config; echo one > topics/t/keys/k")
 	mustRun(t, point, "vim -u NONE -N -s "+typed+" topics/t/keys/k < /dev/null > /dev/null 2>&1; grep -x two topics/t/keys/k; [ \"$(ls -A topics/t/keys)\" = k ]")
 	mustRun(t, point, "mkdir topics/u; echo flush.ms=1 > topics/u/config; sed s/one/flush.ms=1/\\;s/two/flush.ms=2/ "+typed+" > "+typed+"2")
-	mustRun(t, point, "vim -u NONE -N -s "+typed+"2 topics/u/config < /dev/null > ../out 2>&1; ! grep E667 ../out; grep -x flush.ms=2 topics/u/config; [ $(ls -A topics/u | wc -l) = 13 ]")
+	mustRun(t, point, "vim -u NONE -N -s "+typed+"2 topics/u/config < /dev/null > ../out 2>&1; ! grep E667 ../out; grep -x flush.ms=2 topics/u/config; [ $(ls -A topics/u | wc -l) = 14 ]")
 	mustRun(t, point, `! vim -u NONE -N -es -V1 -c d -c wq topics/u/config < /dev/null > ../out 2>&1 || exit 1
 		grep 'Close failed' ../out && grep -x flush.ms=2 topics/u/config && grep -F '(flush.ms=)' errors`)
 }
