@@ -63,7 +63,7 @@ func (v *View) Announce(ctx context.Context) (Size, error) {
 		next = min(next, now) // measuring may have met an open transaction
 	}
 	if v.format.Format != format.Values || !exact { // appends measure values
-		v.views.keepMeasured(v.format.Format, !exact)
+		v.views.keepMeasured(!exact)
 	}
 	if exact {
 		return Size{size, true, next}, err

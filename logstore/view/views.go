@@ -69,11 +69,11 @@ type Views struct {
 	// appears that was missing. Open readers keep the old one.
 	plain    viewSet
 	decoding atomic.Pointer[decodingSets]
-	// wanted has the bit 1<<f once somebody has looked at a view of our own log in a format f that appends don't measure. Then
-	// such views are measured in the background. measuring is set meanwhile, and grown is how many bytes were appended since.
-	wanted    atomic.Uint32
-	measuring atomic.Bool
-	grown     atomic.Int64
+	// wanted is set when somebody has looked at a view of our own log that appends don't measure. Then all
+	// views are measured in the background. measuring is set meanwhile, and grown is how many bytes were
+	// appended since.
+	wanted, measuring atomic.Bool
+	grown             atomic.Int64
 	// replaced is how many segments were cleaned or truncated since the log was opened.
 	replaced atomic.Int64
 	// watch is nil until a view is asked for its numbering. updating is full while it is opened or updated.
@@ -179,19 +179,8 @@ func (v *Views) Remaining(ctx context.Context) (most int64, err error) {
 }
 
 // Measure measures the text of the log in all formats, and returns the first error. Only one of them needs a registry.
-func (v *Views) Measure(ctx context.Context) error { return v.measure(ctx, 1<<format.Count-1) }
-
-// measure is like Measure, for the formats with some bits, and for those that take little longer.
-func (v *Views) measure(ctx context.Context, wanted uint32) (first error) {
-	const rows = 1 << format.Rows
-	var formats []format.Format
-	if wanted&^rows != 0 {
-		formats = []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values} // each measures the later ones, too
-	}
-	if wanted&rows != 0 {
-		formats = append(formats, format.Rows)
-	}
-	for _, f := range formats {
+func (v *Views) Measure(ctx context.Context) (first error) {
+	for _, f := range []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values, format.Rows} { // see Format.Measures
 		_, err := v.View(f).SizeContext(ctx)
 		first = cmp.Or(first, err)
 	}
@@ -204,10 +193,8 @@ const grownBytes = measureAtOnce / decodingCost / 2
 
 // keepMeasured lets the text of our own log be measured in the background whenever the log has grown, so
 // that the views keep exact sizes. With now, it begins at once.
-func (v *Views) keepMeasured(f format.Format, now bool) {
-	if v.Log.Env.Own {
-		v.wanted.Or(1 << f)
-	}
+func (v *Views) keepMeasured(now bool) {
+	v.wanted.Store(v.Log.Env.Own)
 	if now {
 		v.measureGrown(grownBytes)
 	}
@@ -215,15 +202,14 @@ func (v *Views) keepMeasured(f format.Format, now bool) {
 
 // measureGrown is called when the log has grown by some bytes.
 func (v *Views) measureGrown(bytes int64) {
-	if v.wanted.Load() == 0 || v.grown.Add(bytes) < grownBytes || !v.measuring.CompareAndSwap(false, true) {
+	if !v.wanted.Load() || v.grown.Add(bytes) < grownBytes || !v.measuring.CompareAndSwap(false, true) {
 		return
 	}
 	v.grown.Store(0)
 	v.opts.Background(func(ctx context.Context) {
 		defer v.measuring.Store(false)
 		v.texts.awaitReaders(ctx)
-		err := v.measure(ctx, v.wanted.Load())
-		if err != nil && ctx.Err() == nil && !errors.Is(err, layout.ErrClosed) && !errors.Is(err, layout.ErrDeleted) {
+		if err := v.Measure(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, layout.ErrClosed) && !errors.Is(err, layout.ErrDeleted) {
 			v.Log.Env.Log.Warn("text not measured, sizes are estimated", slog.Any("cause", err))
 		}
 	})

@@ -155,7 +155,7 @@ func TestCookbookInPython(t *testing.T) {
 	_, recipe, _ := strings.Cut(string(page), "```python\n")
 	recipe, _, _ = strings.Cut(recipe, "```")
 	dir := t.TempDir()
-	mustRun(t, dir, `mkdir data; klogfs topic create data sales; seq -f '{"qty":%g}' 100 | klogfs produce data sales`)
+	mustRun(t, dir, `mkdir data; klogfs topic create --log-dirs data sales; seq -f '{"qty":%g}' 100 | klogfs produce data sales`)
 	if err := os.Symlink(mount(t, filepath.Join(dir, "data")), filepath.Join(dir, "log")); err != nil {
 		t.Fatal(err)
 	}

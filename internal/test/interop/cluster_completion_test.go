@@ -32,7 +32,7 @@ func testClusterCompletion(t *testing.T, c *testCluster) {
 	}
 	check("klogfs mirror --topic comple", c.sourceURL()+" copy", " completed\n")
 
-	checkTreeOfCluster(t, m, strings.NewReplacer("<p>", "completed-0", "<topic>", "completed", "<group>", "completing $(x)", "/<key>", ""))
+	checkTreeOfCluster(t, m, strings.NewReplacer("<p>", "completed-0", "<topic>", "completed", "<group>", "completing $(x)"))
 
 	// The brokers don't speak TLS, so this shows that the file is used.
 	fixture.WriteFile(t, config, []byte("security.protocol=SSL\n"))

@@ -44,6 +44,7 @@ const unlistedNames = `activity.json sizes
 <topic>-0/offset/5 <topic>-0/offset/5.json <topic>-0/offset/5.key <topic>-0/offset/earliest <topic>-0/offset/latest
 <topic>-0/offset/5..9 <topic>-0/offset/5.. <topic>-0/offset/..9
 <topic>-0/offset/5..9.jsonl <topic>-0/offset/5..9.tsv <topic>-0/offset/5..9.decoded.jsonl
+<topic>-0/offset/5..9.rows.jsonl <topic>-0/follow.rows.jsonl topics/<topic>/latest topics/<topic>/latest.rows.jsonl
 <topic>-0/time/1577836805 <topic>-0/time/1577836805000 <topic>-0/time/2020-01-01 <topic>-0/time/20200101 <topic>-0/time/2020-01-01T00:00
 <topic>-0/time/2020-01-01T00:00:05Z <topic>-0/time/2020-01-01T02:00:05+02:00 <topic>-0/time/2020-01-01T00:00:05.5Z
 <topic>-0/time/2020-01-01T00:00.. <topic>-0/time/..2020-01-01T00:01 <topic>-0/time/-15m.. <topic>-0/time/14:00..
