@@ -25,7 +25,7 @@ func TestEverydayPrograms(t *testing.T) {
 		views = append(views, viewOfDisk(t, logs, name))
 	}
 	views = append(views, viewsOfStore(t, logs, "p-0/records.tsv", "groups/g/p-0/unread")...)
-	everyday.Compare(t, views, 7) // the test with a broker runs all commands, on smaller views
+	everyday.Compare(t, views, 7) // the test with a broker runs more commands, on smaller views
 }
 
 // largeBroker returns the log directory of a broker whose partition p-0 is too long to be measured at once.

@@ -56,5 +56,5 @@ func TestEverydayPrograms(t *testing.T) {
 		view(mirror.dir, "long-0/values"),
 		view(c.sourceURL(), "zstd-0/offset/1000..99000"),
 		view(c.sourceURL(), "groups/g/plain-0/unread"),
-	}, 1)
+	}, 2) // each command mounts anew, so only make soak runs them all
 }
