@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -10,6 +11,8 @@ import (
 	"slices"
 
 	"github.com/dchest/siphash"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"klogfs/batch"
 	"klogfs/internal/base/usertext"
@@ -148,7 +151,7 @@ func (k *keySearch) newWalks() []keyWalk {
 func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTable) error {
 	before, isLast := int64(math.MaxInt64), false
 	for {
-		err := k.inParallel(ctx, len(walks), func(ctx context.Context, i int) error { return walks[i].run(ctx, k.Search, table) })
+		err := k.walkOnce(ctx, walks, table)
 		if err != nil || isLast || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
 			return err
 		}
@@ -166,6 +169,29 @@ func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTabl
 		isLast = added > before/2
 		before = added
 	}
+}
+
+// walkOnce runs the walks up to their ends. Many short ones run at a time, because a cluster's small reads share round trips.
+func (k *keySearch) walkOnce(ctx context.Context, walks []keyWalk, table *keyTable) error {
+	const shortOffsets = 2000
+	all := int64(max(k.info.SmallReads, k.info.Readers))
+	room := semaphore.NewWeighted(all)
+	g, running := errgroup.WithContext(ctx)
+	for i := range walks {
+		w := &walks[i]
+		weight := int64(1)
+		if w.End-max(w.next, w.at.next) > shortOffsets {
+			weight = all / int64(k.info.Readers)
+		}
+		if room.Acquire(running, weight) != nil {
+			break
+		}
+		g.Go(func() error {
+			defer room.Release(weight)
+			return w.run(running, k.Search, table)
+		})
+	}
+	return cmp.Or(g.Wait(), ctx.Err())
 }
 
 func newSecret() [2]uint64 {
@@ -186,7 +212,8 @@ func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal er
 	}
 	if w.err == nil && w.next < w.End {
 		s.progress.total.Add(w.End - w.next)
-		s.walk(ctx, walk{span: *w.span, from: w.next, to: w.End, size: walkPart, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
+		size := min(2*firstRest(w.End-w.next), walkPart)
+		s.walk(ctx, walk{span: *w.span, from: w.next, to: w.End, size: size, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
 			fatal = table.put(j.keys)
 			w.notes = append(w.notes, j.notes...)
 			w.err = j.err

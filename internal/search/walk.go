@@ -42,7 +42,8 @@ func (s *Search) walk(ctx context.Context, w walk, take func(*job) bool) {
 			started[0], started = nil, started[1:]
 			continue
 		}
-		if s.readers.Acquire(ctx, 1) != nil {
+		weight, err := s.fetches.acquire(ctx, size, 1)
+		if err != nil {
 			return
 		}
 		j := st.newJob(from, to, false)
@@ -50,12 +51,15 @@ func (s *Search) walk(ctx context.Context, w walk, take func(*job) bool) {
 			j.only.Since = math.MinInt64
 		}
 		part := j.read(ctx, size)
+		s.fetches.note(size, part.Bytes)
 		if j.end, started = j.only.To, append(started, j); j.end == from {
 			to = from
 		}
 		from, size = j.end, min(2*size, walkPart)
 		running.Go(func() {
 			defer close(j.done)
+			defer s.fetches.release(weight)
+			_ = s.readers.Acquire(context.Background(), 1) // can't be canceled, and the other jobs end with ctx
 			defer s.readers.Release(1)
 			j.eachBatch(ctx, part, w.visit)
 			j.bytes = part.Bytes

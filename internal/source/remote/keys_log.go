@@ -31,8 +31,9 @@ type keyLog struct {
 
 	// The topic's turn guards the rest. open has the records of each transaction without a marker below unstable, by its producer.
 	open map[int64]*keys.Index
-	// readAt is when the index was last known to be complete, or when it was begun. It is zero before that.
+	// readAt is when the index was last known to be complete, or when it was begun. isNew is set during its first update.
 	readAt time.Time
+	isNew  bool
 	// unconfirmed ends the records that were fetched beyond the last stable offset, and has the leader epoch of the first. The
 	// partition doesn't notice if a new leader lacks them.
 	unconfirmed *cluster.EpochEnd
@@ -63,8 +64,12 @@ func (l *keyLog) isOutdated() bool {
 	return l.isDoubtful.Load() || log.truncation != l.truncation || l.unconfirmed != nil && l.unconfirmed.LeaderEpoch != log.epoch
 }
 
-// forgetDecided drops what the last stable offset has passed. The index must not be outdated.
-func (l *keyLog) forgetDecided(stable int64) {
+// begin begins an update to a last stable offset, which was asked for at a time. The index must not be outdated.
+func (l *keyLog) begin(stable int64, asked time.Time) {
+	l.isNew = l.readAt.IsZero()
+	if l.isNew {
+		l.readAt = asked
+	}
 	if l.unstable.Load() <= stable { // the broker knows how these transactions have ended
 		l.forgetOpen()
 	}
@@ -79,31 +84,39 @@ func (l *keyLog) LogStartOffset() int64 { return l.p.state().start }
 // IndexedEnd implements keys.Log.
 func (l *keyLog) IndexedEnd() (int64, error) { return max(l.next.Load(), l.unstable.Load()), nil }
 
+// from returns the first offset that wasn't read.
+func (l *keyLog) from() int64 { return max(l.next.Load(), l.LogStartOffset()) }
+
 // readStable adds the records up to the last stable offset, which was asked for at a time.
-func (l *keyLog) readStable(ctx context.Context, read readFunc, end int64, asked time.Time) error {
-	isFirst := l.readAt.IsZero()
-	if isFirst {
-		l.readAt = asked
-	}
-	for from := max(l.next.Load(), l.LogStartOffset()); from < end; from = l.next.Load() {
-		c, err := l.p.readOn(ctx, read, from)
-		if err != nil {
+func (l *keyLog) readStable(ctx context.Context, end int64, asked time.Time) error {
+	read := l.p.readStraight()
+	for l.from() < end && !l.isDoubtful.Load() {
+		if err := l.readPart(ctx, read); err != nil {
 			return err
 		}
-		if c.hasGap && !isFirst && time.Since(l.readAt).Milliseconds() > l.p.topic.settings().DeleteRetentionMs {
-			l.isDoubtful.Store(true)
-			return nil
-		}
-		err = l.p.eachBatch(ctx, c.batches, func(recs *batch.Records) error { return l.index.Add(recs, from, c.next) })
-		c.lease.release()
-		if err != nil {
-			return err
-		}
-		l.next.Store(c.next)
 	}
-	l.next.Store(max(l.next.Load(), end))
+	l.next.Store(l.from())
 	l.readAt = asked
 	return nil
+}
+
+// readPart adds the records of the next extent.
+func (l *keyLog) readPart(ctx context.Context, read readFunc) error {
+	from := l.from()
+	c, err := l.p.readOn(ctx, read, from)
+	if err != nil {
+		return err
+	}
+	defer c.lease.release()
+	if c.hasGap && !l.isNew && time.Since(l.readAt).Milliseconds() > l.p.topic.settings().DeleteRetentionMs {
+		l.isDoubtful.Store(true)
+		return nil
+	}
+	err = l.p.eachBatch(ctx, c.batches, func(recs *batch.Records) error { return l.index.Add(recs, from, c.next) })
+	if err == nil {
+		l.next.Store(c.next)
+	}
+	return err
 }
 
 // readUnstable adds the records from the last stable offset on, except for those of transactions that aren't committed.

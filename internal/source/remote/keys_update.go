@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"klogfs/internal/source"
 	"klogfs/internal/source/fetched"
@@ -91,47 +92,48 @@ func (t *Topic) renewKeyLogs(ends keyEnds) []*keyLog {
 	return logs
 }
 
-// If the new records have at most littleBytes, all partitions fetch them at once. Each asks for its share of littleFetches.
-const littleBytes, littleFetches, leastKeyFetch = 8 << 20, 4 << 20, 16 << 10
-
 // readKeys reads the new records of all logs.
 func (t *Topic) readKeys(ctx context.Context, logs []*keyLog, ends keyEnds) error {
-	const leastPerOffset = 256
-	var bytes float64
-	var behind int
 	for i, end := range ends.logs {
-		log := end.p.state()
-		if offsets := end.stable - max(logs[i].next.Load(), log.start); offsets > 0 {
-			bytes += float64(offsets) * max(log.perOffset, leastPerOffset)
-			behind++
-		}
+		logs[i].begin(end.stable, ends.asked)
+	}
+	if err := readLittle(ctx, logs, ends); err != nil {
+		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(smallReads)
-	if bytes > littleBytes {
-		g.SetLimit(fetched.Readers())
-	}
+	g.SetLimit(fetched.Readers())
 	for i, end := range ends.logs {
-		l := logs[i]
-		l.forgetDecided(end.stable)
-		if end.high > max(end.stable, l.unstable.Load()) {
-			g.Go(func() error { return l.readUnstable(ctx, end) })
-		}
-		if end.stable <= l.next.Load() {
-			l.readAt = ends.asked
-			continue
-		}
-		read := end.p.readStraight()
-		if bytes <= littleBytes { // it is cached, because the wanted key may be there
-			size := min(max(littleFetches/max(behind, 1), leastKeyFetch), scanBytes)
-			read = func(ctx context.Context, offset int64) (extent, error) {
-				defer func() { size = scanBytes }()
-				return end.p.read(ctx, offset, size)
-			}
-		}
-		g.Go(func() error { return l.readStable(ctx, read, end.stable, ends.asked) })
+		g.Go(func() error { return logs[i].readStable(ctx, end.stable, ends.asked) })
 	}
 	return g.Wait()
+}
+
+// readLittle fetches once for each log that seems to have few new records, so that hundreds share a round trip. What it fetches is
+// cached, because the wanted key may be there. Meanwhile, it reads what is behind open transactions.
+func readLittle(ctx context.Context, logs []*keyLog, ends keyEnds) error {
+	const inFlight, leastFetch, leastPerOffset = 32 << 20, 16 << 10, 256
+	room := semaphore.NewWeighted(inFlight)
+	share := max(4*scanBytes/len(logs), leastFetch) // a fetch that is too small takes another round trip
+	g, running := errgroup.WithContext(ctx)
+	for i, end := range ends.logs {
+		l := logs[i]
+		hasUnstable := end.high > max(end.stable, l.unstable.Load())
+		if hasUnstable && room.Acquire(running, leastFetch) == nil {
+			g.Go(func() error {
+				defer room.Release(leastFetch)
+				return l.readUnstable(running, end)
+			})
+		}
+		bytes := float64(end.stable-l.from()) * max(end.p.state().perOffset, leastPerOffset)
+		size := min(max(2*int(min(bytes, scanBytes)), share), scanBytes)
+		if bytes > 0 && bytes < scanBytes && room.Acquire(running, int64(size)) == nil {
+			g.Go(func() error {
+				defer room.Release(int64(size))
+				return l.readPart(running, func(ctx context.Context, offset int64) (extent, error) { return l.p.read(ctx, offset, size) })
+			})
+		}
+	}
+	return cmp.Or(g.Wait(), ctx.Err())
 }
 
 // A readFunc returns the extent with an offset. The caller should release its lease.
