@@ -212,7 +212,8 @@ func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal er
 	}
 	if w.err == nil && w.next < w.End {
 		s.progress.total.Add(w.End - w.next)
-		size := min(2*firstRest(w.End-w.next), walkPart)
+		const smallRecord = 128
+		size := max(min(w.End-w.next, walkPart/smallRecord)*smallRecord, leastCut) // a cluster's reads share a window by these sizes
 		s.walk(ctx, walk{span: *w.span, from: w.next, to: w.End, size: size, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
 			fatal = table.put(j.keys)
 			w.notes = append(w.notes, j.notes...)
