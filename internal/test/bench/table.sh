@@ -10,7 +10,8 @@ set -euo pipefail
 export LC_ALL=C
 partitions=${PARTITIONS:-64} trips=${TRIPS:-0ms 20ms} counts=${KEYS:-100 1000000}
 rows=${ROWS:-rows rows_file latest latest_file key first later written list}
-key=k42
+# name is that of the current result.
+key=k42 name=''
 
 declare -A titles=(
 	[rows]="\`cat --format rows\`"

@@ -171,7 +171,7 @@ func TestCookbookOnCluster(t *testing.T) {
 	shell.MustRun(t, console.Example{Command: `test $(jq -r .amount log/payments-0/decoded.jsonl) = 19.90`})
 	t.Run("SQL", func(t *testing.T) {
 		fixture.Require(t, "duckdb")
-		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Query with DuckDB, and export to Parquet")...)
+		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Query with DuckDB, Polars or pandas", "Export to Parquet")...)
 
 		// The files of the recipes are measured at once. This one isn't.
 		shell.MustRun(t,
