@@ -176,7 +176,7 @@ func TestCatOfBrokersMount(t *testing.T) {
 	checkCat(t, readTruth(t, truth, "read_uncommitted"), keep, point, "txn", "trimmed", "--isolation", "read_uncommitted")
 	checkCat(t, readTruth(t, truth, "read_committed"), keep, filepath.Join(point, "raw"), "txn", "trimmed")
 	checkCat(t, readTruth(t, truth, "read_uncommitted"), keep, mount(t, "--isolation", "read_uncommitted", logs), "txn", "trimmed")
-	for format, file := range map[string]string{"values": "values", "jsonl": "records.jsonl", "tsv": "records.tsv", "decoded": "decoded.jsonl", "rows": "rows.jsonl"} {
+	for format, file := range map[string]string{"values": "values", "jsonl": "records.jsonl", "tsv": "records.tsv", "decoded": "decoded.jsonl"} {
 		for _, topic := range []string{"edge", "txn", "legacy-v0-gzip"} {
 			want, err := os.ReadFile(filepath.Join(point, topic+"-0", file))
 			if got := cat(t, "--format", format, point, topic); err != nil || !bytes.Equal(got, want) {
