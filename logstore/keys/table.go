@@ -9,9 +9,14 @@ import (
 // the budget, in a temporary file. Except for collisions, the entries are in the order of their hashes, so a table grows in one pass.
 // It is not safe for concurrent use.
 type table struct {
+	// budget never changes, so it needs no lock.
 	budget *Budget
-	slots  slots
-	bits   int // there are 1<<bits slots
+	content
+}
+
+type content struct {
+	slots slots
+	bits  int // there are 1<<bits slots
 	// used counts the entries, and values those that aren't tombstones.
 	used, values int
 }
@@ -96,7 +101,7 @@ func (t *table) grow(logStart int64) error {
 			kept++
 		}
 	}
-	grown := table{budget: t.budget, bits: max(t.bits, least)}
+	grown := table{t.budget, content{bits: max(t.bits, least)}}
 	if kept > t.used/2 {
 		grown.bits++
 	}
@@ -111,7 +116,7 @@ func (t *table) grow(logStart int64) error {
 	}
 	err = errors.Join(t.err(), grown.err())
 	t.close()
-	*t = grown
+	t.content = grown.content
 	return err
 }
 
@@ -139,6 +144,5 @@ func (t *table) close() {
 	if t.slots != nil {
 		t.slots.close()
 	}
-	t.slots = nil
-	t.bits, t.used, t.values = 0, 0, 0
+	t.content = content{}
 }
