@@ -59,7 +59,7 @@ func (n *keyNode) record(request context.Context) (*recordNode, error) {
 	return &recordNode{node: node{m: n.m}, p: p, part: record.PartValue, r: r, size: size}, err
 }
 
-// attr fills in the attributes of the record, or of an empty file if there is none.
+// attr fills in the attributes of the record. A key without a record looks like an empty file.
 func (n *keyNode) attr(a *fuse.Attr) {
 	if n.r == nil {
 		n.m.fileAttr(a, 0, time.Now())

@@ -203,7 +203,8 @@ func (t *TopicLog) LastOfKey(key []byte) (keys.Place, error) {
 	return at, err
 }
 
-// DeleteKey appends a tombstone for a key to each partition that has a value for it. It returns ErrNoRecord if there is none.
+// DeleteKey appends a tombstone for a key to each partition that has a value for it.
+// It returns ErrNoRecord if no partition has a value.
 func (t *TopicLog) DeleteKey(key []byte) error {
 	missing := keys.NoKey(key, t.name)
 	for _, p := range t.Partitions() {

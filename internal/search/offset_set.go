@@ -43,7 +43,7 @@ func (s *OffsetSet) add(offset int64) {
 	}
 }
 
-// Bounds returns the first offset, and the one after the last. Both are 0 if there is none.
+// Bounds returns the first offset, and the one after the last. For an empty set, both are 0.
 func (s *OffsetSet) Bounds() (first, end int64) { return min(s.first, s.end), s.end }
 
 // Memory returns about how many bytes the set takes.

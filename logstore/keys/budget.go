@@ -91,7 +91,7 @@ type fileSlots struct {
 	failed error
 
 	block [128 * entrySize]byte
-	at    int64 // position of block, or −1 if there is none
+	at    int64 // position of block, or −1 before the first read
 }
 
 // slot returns the bytes of a slot.

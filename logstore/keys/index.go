@@ -122,7 +122,7 @@ func (x *Index) HasValue(key []byte) (bool, error) {
 
 func (x *Index) hash(key []byte) uint64 { return maphash.Bytes(x.table.budget.seed, key) }
 
-// get returns the entry for a hash, or a free one if there is none or its record was deleted.
+// get returns the entry for a hash. It returns a free entry if the hash is unknown, or if its record is below the log start offset.
 func (x *Index) get(hash uint64) (entry, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -23,7 +23,8 @@ import (
 	"klogfs/logstore/record"
 )
 
-// keyCluster has compacted topics whose partitions are logs of their own. All topics have the same logs.
+// keyCluster has compacted topics whose partitions are logs of their own. All topics have the same logs. Its tests run on the
+// clock of synctest, so their sleeps take no time.
 type keyCluster struct {
 	*fakeCluster
 	t    *testing.T
