@@ -41,7 +41,7 @@ func (t Stored) Find(key []byte) (int, record.Location, error) {
 	at, hasValue, err := t.Newest(key)
 	f := t[at.Partition]
 	if err == nil {
-		err = f.damageAfter(at.Offset)
+		err = t.damageHiding(key, at)
 	}
 	if err == nil && !hasValue {
 		err = NoKey(key, f.log.Name())
@@ -51,6 +51,20 @@ func (t Stored) Find(key []byte) (int, record.Location, error) {
 	}
 	l, err := f.locate(key, at.Offset)
 	return at.Partition, l, err
+}
+
+// damageHiding returns an error if a damaged batch may have a newer record of a key than the one at a place. New records go to
+// the same partition or, after partitions were added, to the one that the partitioner chooses.
+func (t Stored) damageHiding(key []byte, at Place) error {
+	if err := t[at.Partition].damageAfter(at.Offset); err != nil {
+		return err
+	}
+	home := t[t.topic().home(key)]
+	newest, err := home.get(home.hash(key))
+	if err != nil {
+		return err
+	}
+	return home.damageAfter(newest.offset())
 }
 
 // catchUp reads the new records of all partitions, because any of them may have a key.

@@ -69,13 +69,7 @@ func TestKeyBeforeDamage(t *testing.T) {
 	p.put("a", []byte("old"))
 	p.put("a", []byte("damaged"))
 	p.put("b", []byte("later"))
-	name := p.Segments()[0].Path(layout.SuffixLog)
-	log, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	log[bytes.Index(log, []byte("damaged"))] ^= 1
-	fixture.WriteFile(t, name, log)
+	flipByteOf(t, p.Producer, "damaged")
 
 	for _, key := range []string{"a", "unknown"} {
 		if _, _, err := p.Find([]byte(key)); !batch.IsCorruption(err) {
@@ -92,6 +86,44 @@ func TestKeyBeforeDamage(t *testing.T) {
 	if diff := cmp.Diff(map[string]string{"a": "old", "b": "later"}, p.list()); diff != "" {
 		t.Errorf("if damage is skipped: %s", diff)
 	}
+}
+
+// TestMovedKeyBeforeDamage checks the same for a key whose newer records go to another partition, as after partitions were added.
+func TestMovedKeyBeforeDamage(t *testing.T) {
+	d := testlog.NewDir(t.TempDir(), true)
+	budget := NewBudget(1<<20, disk.OS{}, "")
+	var topic Stored
+	var partitions []testTopic
+	for i := range int32(2) {
+		p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t", Partition: i}))
+		partitions = append(partitions, testTopic{Producer: p, t: t})
+		topic = append(topic, NewFollower(p.Log, budget, false))
+	}
+	k := []byte("k")
+	home := produce.PartitionForKey(k, 2)
+	partitions[1-home].put("k", []byte("old"))
+	partitions[home].put("k", []byte("damaged"))
+	flipByteOf(t, partitions[home].Producer, "damaged")
+	if _, _, err := topic.Find(k); !batch.IsCorruption(err) {
+		t.Errorf("behind the damage: %v", err)
+	}
+
+	partitions[home].put("k", []byte("again"))
+	if at, _, err := topic.Find(k); at != home || err != nil {
+		t.Errorf("written again: found in %d, %v", at, err)
+	}
+}
+
+// flipByteOf damages a text in a partition's first segment.
+func flipByteOf(t *testing.T, p *produce.Producer, text string) {
+	t.Helper()
+	name := p.Segments()[0].Path(layout.SuffixLog)
+	log, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log[bytes.Index(log, []byte(text))] ^= 1
+	fixture.WriteFile(t, name, log)
 }
 
 // TestTombstonesDontPileUp checks that an index doesn't grow with the keys that were deleted long ago.
