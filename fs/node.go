@@ -110,7 +110,7 @@ func (n *dirNode) Create(_ context.Context, name string, _, _ uint32, _ *fuse.En
 }
 
 var errNoNewFiles = errors.New("no file can be created here; append to a file that exists, such as write, or copy onto it with cp; " +
-	"DuckDB's COPY needs the option USE_TMP_FILE false")
+	"DuckDB's COPY needs SET async_threads = 0 and the option USE_TMP_FILE false")
 
 // pathOf returns the path of an entry, from the root of the mount.
 func (n *dirNode) pathOf(name string) string { return path.Join(n.Path(nil), name) }

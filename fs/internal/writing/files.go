@@ -68,7 +68,7 @@ func (all *Files) Open(ctx context.Context, n Node, flags uint32) (Handle, sysca
 	case source.ValueWriter: // a blob has no key, and takes any bytes
 		h.kind = newBlob(h, w, flags)
 	default:
-		h.kind = newLines(h)
+		h.kind = newLines(h, flags)
 	}
 	all.Writers.Add(ctx, n.File.Ino) // the file looks empty again
 	all.add(h)

@@ -27,8 +27,9 @@ type lines struct {
 
 var _ gofs.FileSetlker = (*lines)(nil)
 
-func newLines(common *handle) *lines {
+func newLines(common *handle, flags uint32) *lines {
 	h := &lines{handle: common}
+	h.order.emptied = flags&syscall.O_TRUNC != 0
 	host := h.host()
 	host.Predecessors = h.Predecessors
 	host.Amend = h.Amend
@@ -83,11 +84,12 @@ var ErrTruncate = fmt.Errorf("records can only be appended, so truncate only to 
 func (h *lines) Truncate(_ context.Context, size int64) syscall.Errno {
 	written := h.size.Load()
 	switch {
-	case h.by.Mode == syscall.O_RDWR && written == 0: // dd seek=N truncates to where it begins
 	case size == 0:
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.order.first = 0 // the program may begin again
+		h.order.emptied = true
+	case h.by.Mode == syscall.O_RDWR && written == 0: // dd seek=N truncates to where it begins
 	case size != written:
 		return h.all.mount.Fail("truncate", h.node.Path, ErrTruncate)
 	}

@@ -15,6 +15,8 @@ type writeOrder struct {
 	// last is the thread of the last write, and lastAt its time. That is zero before the first write.
 	last   caller.ID
 	lastAt time.Time
+	// emptied is set by O_TRUNC and by truncating to 0. The text then begins at byte 0.
+	emptied bool
 	// shared is set once the offset has jumped between the writes of two processes.
 	shared bool
 }
@@ -36,11 +38,11 @@ func (o *writeOrder) mayJump(thread caller.ID, to int64) bool {
 	return to == 0 || o.shared
 }
 
-// checkOrder stops the file if parts are written out of order, as by a parallel download of aria2c. They would mix lines. The
-// first write may begin anywhere. The caller must hold mu.
+// checkOrder stops the file if parts are written out of order, as by the threads of aria2c or DuckDB. They would mix lines.
+// The caller must hold mu.
 func (h *lines) checkOrder(off int64) {
 	soughtEnd := h.soughtEnd.Swap(false)
-	if h.order.lastAt.IsZero() {
+	if h.order.lastAt.IsZero() && h.mayBeginAt(off, soughtEnd) {
 		h.order.first = off
 		return
 	}
@@ -53,8 +55,13 @@ func (h *lines) checkOrder(off int64) {
 	if h.order.first > 0 {
 		cut = fmt.Sprintf("its first record began at byte %d, and may be the rest of a line; ", h.order.first)
 	}
-	h.stopped = fmt.Errorf("a write at byte %d follows one that ended at byte %d, so this open file takes no more; "+
-		"%swrite the parts in order, or to an ordinary file that you copy here: %w", off, size, cut, syscall.EINVAL)
+	h.stopped = fmt.Errorf("a write at byte %d is out of order, because byte %d is next, so this open file takes no more; "+
+		"%swrite through a pipe, or to an ordinary file that you copy here; DuckDB needs SET async_threads = 0: %w", off, size, cut, syscall.EINVAL)
+}
+
+// mayBeginAt reports whether the first write may have an offset. It may have any, as with dd seek=N, unless the file was emptied.
+func (h *lines) mayBeginAt(off int64, soughtEnd bool) bool {
+	return off == 0 || !h.order.emptied || h.isAtShownEnd(off, soughtEnd)
 }
 
 // isAtShownEnd reports whether the writer has been told since its last write that the file ends at an offset.
