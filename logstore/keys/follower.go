@@ -209,7 +209,8 @@ func (f *Follower) damageAfter(offset int64) error {
 	if d == nil || d.from <= offset || d.from < f.log.LogStartOffset() {
 		return nil
 	}
-	return fmt.Errorf("%w: it may have newer values; write them to write.tsv again, or mount with --on-corrupt skip", d.err)
+	return fmt.Errorf("%w: it may have a newer value of any key; mount with --on-corrupt skip, "+
+		"or remove the damage from a store with klogfs recover --discard-corrupt", d.err)
 }
 
 // locate returns the record of a key at an offset.

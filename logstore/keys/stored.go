@@ -41,7 +41,7 @@ func (t Stored) Find(key []byte) (int, record.Location, error) {
 	at, hasValue, err := t.Newest(key)
 	f := t[at.Partition]
 	if err == nil {
-		err = t.damageHiding(key, at)
+		err = t.checkDamage(at)
 	}
 	if err == nil && !hasValue {
 		err = NoKey(key, f.log.Name())
@@ -53,18 +53,19 @@ func (t Stored) Find(key []byte) (int, record.Location, error) {
 	return at.Partition, l, err
 }
 
-// damageHiding returns an error if a damaged batch may have a newer record of a key than the one at a place. New records go to
-// the same partition or, after partitions were added, to the one that the partitioner chooses.
-func (t Stored) damageHiding(key []byte, at Place) error {
-	if err := t[at.Partition].damageAfter(at.Offset); err != nil {
-		return err
+// checkDamage returns an error if a damaged batch may have a newer record of a key than the newest one that is known. The key may
+// have moved to any partition, and only offsets in the same partition prove that the damage is older.
+func (t Stored) checkDamage(newest Place) error {
+	for i, f := range t {
+		offset := int64(-1)
+		if i == newest.Partition {
+			offset = newest.Offset
+		}
+		if err := f.damageAfter(offset); err != nil {
+			return err
+		}
 	}
-	home := t[t.topic().home(key)]
-	newest, err := home.get(home.hash(key))
-	if err != nil {
-		return err
-	}
-	return home.damageAfter(newest.offset())
+	return nil
 }
 
 // catchUp reads the new records of all partitions, because any of them may have a key.

@@ -22,15 +22,7 @@ import (
 
 // TestKeyInSeveralPartitions checks that the latest timestamp wins, also that of a tombstone, as after partitions were added.
 func TestKeyInSeveralPartitions(t *testing.T) {
-	d := testlog.NewDir(t.TempDir(), true)
-	budget := NewBudget(1<<20, disk.OS{}, "")
-	var topic Stored
-	var partitions []*produce.Producer
-	for i := range int32(3) {
-		p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t", Partition: i}))
-		partitions = append(partitions, p)
-		topic = append(topic, NewFollower(p.Log, budget, false))
-	}
+	topic, partitions := newPartitions(t, 3)
 	k := []byte("k")
 	home := produce.PartitionForKey(k, 3)
 	other, third := (home+1)%3, (home+2)%3
@@ -88,30 +80,38 @@ func TestKeyBeforeDamage(t *testing.T) {
 	}
 }
 
-// TestMovedKeyBeforeDamage checks the same for a key whose newer records go to another partition, as after partitions were added.
-func TestMovedKeyBeforeDamage(t *testing.T) {
+// TestDamageInOtherPartition checks the same for a key that has moved, for example because partitions were added.
+func TestDamageInOtherPartition(t *testing.T) {
+	const count = 3
+	for old := range count {
+		for _, moved := range []int{(old + 1) % count, (old + 2) % count} {
+			topic, partitions := newPartitions(t, count)
+			testTopic{Producer: partitions[old], t: t}.put("k", []byte("old"))
+			testTopic{Producer: partitions[moved], t: t}.put("k", []byte("damaged"))
+			flipByteOf(t, partitions[moved], "damaged")
+			if _, _, err := topic.Find([]byte("k")); !batch.IsCorruption(err) {
+				t.Errorf("moved from %d to %d: %v", old, moved, err)
+			}
+
+			topic[moved] = NewFollower(partitions[moved].Log, topic[old].table.budget, true)
+			if at, _, err := topic.Find([]byte("k")); at != old || err != nil {
+				t.Errorf("moved from %d to %d, and damage is skipped: found in %d, %v", old, moved, at, err)
+			}
+		}
+	}
+}
+
+// newPartitions returns an empty topic, and the producers of its partitions.
+func newPartitions(t *testing.T, count int32) (topic Stored, partitions []*produce.Producer) {
+	t.Helper()
 	d := testlog.NewDir(t.TempDir(), true)
 	budget := NewBudget(1<<20, disk.OS{}, "")
-	var topic Stored
-	var partitions []testTopic
-	for i := range int32(2) {
+	for i := range count {
 		p := produce.New(d.Open(t, naming.TopicPartition{Topic: "t", Partition: i}))
-		partitions = append(partitions, testTopic{Producer: p, t: t})
+		partitions = append(partitions, p)
 		topic = append(topic, NewFollower(p.Log, budget, false))
 	}
-	k := []byte("k")
-	home := produce.PartitionForKey(k, 2)
-	partitions[1-home].put("k", []byte("old"))
-	partitions[home].put("k", []byte("damaged"))
-	flipByteOf(t, partitions[home].Producer, "damaged")
-	if _, _, err := topic.Find(k); !batch.IsCorruption(err) {
-		t.Errorf("behind the damage: %v", err)
-	}
-
-	partitions[home].put("k", []byte("again"))
-	if at, _, err := topic.Find(k); at != home || err != nil {
-		t.Errorf("written again: found in %d, %v", at, err)
-	}
+	return topic, partitions
 }
 
 // flipByteOf damages a text in a partition's first segment.
