@@ -56,10 +56,11 @@ func (h *lines) checkOrder(off int64) {
 		cut = fmt.Sprintf("its first record began at byte %d, and may be the rest of a line; ", h.order.first)
 	}
 	h.stopped = fmt.Errorf("a write at byte %d is out of order, because byte %d is next, so this open file takes no more; "+
-		"%swrite through a pipe, or to an ordinary file that you copy here; DuckDB needs SET async_threads = 0: %w", off, size, cut, syscall.EINVAL)
+		"%swrite through a pipe, or to an ordinary file that you append with cat; DuckDB needs SET async_threads = 0: %w", off, size, cut, syscall.EINVAL)
 }
 
-// mayBeginAt reports whether the first write may have an offset. It may have any, as with dd seek=N, unless the file was emptied.
+// mayBeginAt reports whether the first write may begin at off. dd seek=N begins anywhere. But in an emptied file, a gap means that
+// an earlier part is still to come, unless the writer was told that the file ends there.
 func (h *lines) mayBeginAt(off int64, soughtEnd bool) bool {
 	return off == 0 || !h.order.emptied || h.isAtShownEnd(off, soughtEnd)
 }
