@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/view"
 )
 
@@ -36,6 +37,8 @@ type fakeLog struct {
 	naming.TopicPartition
 	start   int64
 	batches [][]byte
+	// truncation may be nil.
+	truncation *partition.Truncation
 	// odd makes parts end anywhere, also within a batch or a gap.
 	odd bool
 	// err is that of the Partition, and lookupErr that of LogStartOffset.
@@ -62,7 +65,7 @@ func (s *fakeSource) Logs(context.Context) (all []source.State, _ error) {
 		return nil, s.err
 	}
 	for _, l := range s.logs {
-		all = append(all, source.State{Reader: l, TopicPartition: l.TopicPartition, End: l.end(), LogEnd: l.end(), Err: l.err})
+		all = append(all, source.State{Reader: l, TopicPartition: l.TopicPartition, End: l.end(), LogEnd: l.end(), Err: l.err, Truncation: l.truncation})
 	}
 	return all, nil
 }

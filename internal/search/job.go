@@ -65,6 +65,7 @@ type job struct {
 	stepResult
 	keys             []keyRecord
 	keyless, visited int64
+	hasTransactions  bool
 }
 
 // A run is one or more records that are printed without others between them, because none is later than the first.

@@ -33,6 +33,8 @@ type keyWalk struct {
 	// next is the offset up to which it has read. hasGap is set if some offsets of its last run had no record.
 	next   int64
 	hasGap bool
+	// hasTransactions is set if it has read records of a transaction.
+	hasTransactions bool
 	// isAtHorizon is set if it has come to a record at which the partition ends.
 	isAtHorizon bool
 	// keyless counts the selected records without a key.
@@ -82,12 +84,17 @@ func (s *Search) endsOf(ctx context.Context, spans []span) ([]int64, error) {
 		now[p.Reader] = s.opts.Offsets.limit(p)
 	}
 	ends := make([]int64, len(spans))
-	for i, r := range spans {
+	for i := range spans {
+		r := &spans[i]
 		p, isThere := now[r.Reader]
+		kept := r.End
+		if r.Truncation != nil {
+			kept, r.Truncation = r.Truncation.After(r.End)
+		}
 		switch {
 		case r.Err != nil: // it was reported
 			ends[i] = r.End
-		case !isThere || p.Truncation != r.Truncation:
+		case !isThere || kept < r.End:
 			return nil, fmt.Errorf("%s was replaced or truncated during the search: run it again", r.TopicPartition)
 		case p.Err != nil:
 			return nil, p.Err
@@ -152,8 +159,12 @@ func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTabl
 	before, isLast := int64(math.MaxInt64), false
 	for {
 		err := k.walkOnce(ctx, walks, table)
-		if err != nil || isLast || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
+		if err != nil || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
 			return err
+		}
+		if isLast {
+			k.failOutrun(walks)
+			return nil
 		}
 		ends, err := k.newEnds(ctx)
 		if err != nil {
@@ -168,6 +179,20 @@ func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTabl
 		}
 		isLast = added > before/2
 		before = added
+	}
+}
+
+// failOutrun fails the walks that have found the cleaner's gaps even among the newest records. Transactions, a limit of time and
+// skipped records leave gaps, too, so with those a gap proves nothing.
+func (k *keySearch) failOutrun(walks []keyWalk) {
+	if k.opts.Until != math.MaxInt64 || slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasTransactions }) {
+		return
+	}
+	for i := range walks {
+		w := &walks[i]
+		if w.hasGap && w.err == nil && len(w.notes) == 0 {
+			w.err = fmt.Errorf("%s is compacted faster than it is read, so keys may be missing: %w", w.TopicPartition, ErrCompacted)
+		}
 	}
 }
 
@@ -220,6 +245,7 @@ func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal er
 			w.err = j.err
 			w.keyless += j.keyless
 			w.hasGap = w.hasGap || j.visited < j.only.To-j.only.From
+			w.hasTransactions = w.hasTransactions || j.hasTransactions
 			w.isAtHorizon = j.isLast
 			return fatal == nil && j.err == nil && !j.isLast
 		})
@@ -236,6 +262,7 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
 		j.findHorizon(recs)
 	}
+	j.hasTransactions = j.hasTransactions || recs.Header.Attributes.Transactional()
 	j.keys = slices.Grow(j.keys, min(max(int(recs.Header.Count), 0), 1<<16)) // a damaged header may have any count
 	for r := new(batch.Record); recs.Next(r); {
 		if r.Offset >= j.only.From && r.Offset < j.only.To {

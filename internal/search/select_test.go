@@ -23,6 +23,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
 	"klogfs/logstore/view"
 )
@@ -253,4 +254,62 @@ func TestLatestOvertakenByCleaner(t *testing.T) {
 		return log.Read(ctx, only, size)
 	}}
 	run(t, cleaned, opts).check(t, "a0\nc2\nb3\n", nil)
+}
+
+// TestLatestOutrunByCleaner checks that a key isn't silently missing if the cleaner stays ahead of the first pass. Transactions
+// leave gaps, too, but they are no reason to fail.
+func TestLatestOutrunByCleaner(t *testing.T) {
+	for _, isTransactional := range []bool{false, true} {
+		src, opts := newFake(newLog(0)), allValues()
+		opts.Latest = true
+		log := src.logs[0]
+		var options batch.BuilderOptions
+		if isTransactional {
+			options = batch.BuilderOptions{Transactional: true, Producer: &batch.Producer{ID: 1}}
+		}
+		// Each step leaves the offset before its record empty.
+		step := func() {
+			offset := log.end() + 1
+			log.batches = append(log.batches, testbatch.At(t, offset, options, func(b *batch.Builder) {
+				b.Append(1, fmt.Append(nil, offset), fmt.Append(nil, offset), nil)
+			}))
+		}
+		step()
+		busy := &wrapper{Source: src, read: func(ctx context.Context, r source.Reader, only view.Selection, size int) (source.Part, error) {
+			step()
+			return r.Read(ctx, only, size)
+		}}
+		if isTransactional {
+			run(t, busy, opts).check(t, "1\n3\n5\n", nil)
+		} else {
+			run(t, busy, opts).check(t, "1\n3\n5\n", search.ErrIncomplete, "t-0 is compacted faster than it is read")
+		}
+	}
+}
+
+// TestLatestAfterTruncation checks that only lost records fail the search. A log also notes a truncation at its end if the cleaner
+// has replaced the segment that was its last one.
+func TestLatestAfterTruncation(t *testing.T) {
+	for _, end := range []int64{0, 1} {
+		src, opts := newFake(newLog(0)), allValues()
+		opts.Latest = true
+		log := src.logs[0]
+		log.truncation = new(partition.Truncation)
+		log.batches = [][]byte{testbatch.At(t, 0, batch.BuilderOptions{}, func(b *batch.Builder) { b.Append(1, []byte("k"), []byte("v"), nil) })}
+		truncate := sync.OnceFunc(func() {
+			cut := &partition.Truncation{End: end}
+			log.truncation.Next.Store(cut)
+			log.truncation = cut
+		})
+		truncated := &wrapper{Source: src, read: func(ctx context.Context, r source.Reader, only view.Selection, size int) (source.Part, error) {
+			truncate()
+			return r.Read(ctx, only, size)
+		}}
+		got := run(t, truncated, opts)
+		if end == 1 {
+			got.check(t, "v\n", nil)
+		} else if got.text != "" || got.err == nil || !strings.Contains(got.err.Error(), "t-0 was replaced or truncated") {
+			t.Errorf("after the record was lost: %q, %v", got.text, got.err)
+		}
+	}
 }

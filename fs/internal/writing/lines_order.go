@@ -55,8 +55,9 @@ func (h *lines) checkOrder(off int64) {
 	if h.order.first > 0 {
 		cut = fmt.Sprintf("its first record began at byte %d, and may be the rest of a line; ", h.order.first)
 	}
-	h.stopped = fmt.Errorf("a write at byte %d is out of order, because byte %d is next, so this open file takes no more; "+
-		"%swrite through a pipe, or to an ordinary file that you append with cat; DuckDB needs SET async_threads = 0: %w", off, size, cut, syscall.EINVAL)
+	const remedy = "write through a pipe, or to an ordinary file that you append with cat; DuckDB needs SET async_threads = 0"
+	h.stopped = fmt.Errorf("a write at byte %d is out of order, because byte %d is next, so this open file takes no more; %s%s: %w",
+		off, size, cut, remedy, syscall.EINVAL)
 }
 
 // mayBeginAt reports whether the first write may begin at off. dd seek=N begins anywhere. But in an emptied file, a gap means that
