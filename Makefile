@@ -153,7 +153,7 @@ bench:
 	ROUNDS=$(ROUNDS) TRIPS=20ms PARTITIONS=1000 ROWS=mirror internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) TRIPS=20ms HOT_PERCENT=95 internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) TRIPS=20ms BROKERS=3 internal/test/bench/wide.sh
-	for partitions in 64 1000; do for batches in FILL=franz-go FILL=klogfs CODEC=zstd; do \
+	for partitions in 64 1000; do for batches in FILL=klogfs CODEC=zstd; do \
 		env ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror' PARTITIONS=$$partitions $$batches internal/test/bench/wide.sh || exit; \
 	done; done
 	ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror files' PARTITIONS=10000 internal/test/bench/wide.sh
@@ -161,6 +161,7 @@ bench:
 	ROUNDS=$(ROUNDS) internal/test/bench/cluster.sh
 	NETWORK=packets internal/test/bench/cluster.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/search.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/sql.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/table.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh

@@ -69,7 +69,7 @@ mirror() { run "$klogfs" mirror --once --topic "$1" "kafka://$addr" "$2"; }
 # The topic long has the input in one partition, and a backup in the bucket and in a directory.
 fill_long() {
 	"$klogfs" topic create "kafka://$addr" --topic long --partitions 1 >/dev/null
-	client long produce none <"$input"
+	fill_topic long none
 	mirror long s3://bench/long
 	mirror long "$work/long"
 	"$klogfs" cat s3://bench/long long | cmp - "$input"
@@ -124,7 +124,7 @@ cat_values() { cat "$cluster"/keyed-*/values; }
 row_keyed() {
 	local name
 	"$klogfs" topic create "kafka://$addr" --topic keyed --partitions 64 >/dev/null
-	awk -F '"' '{ print $6 "\t" $0 }' "$input" | client keyed keyed none
+	fill_topic keyed none keyed
 	mirror keyed s3://bench/keyed
 	in_mount cat_values >"$work/got"
 	LC_ALL=C sort "$work/got" | cmp - <(LC_ALL=C sort "$input")

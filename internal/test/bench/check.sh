@@ -20,7 +20,7 @@ go build -o "$work/bin/" ./internal/test/bench/delay
 delay_pid=$!
 "$klogfs" topic create "kafka://$addr" --topic t --partitions "$partitions" --timeout 10m >/dev/null
 "$klogfs" cat --timeout 10m "kafka://$addr" t >/dev/null || [ $? = 1 ] # it waits for all partitions, and finds no records
-kcat -P -b "$addr" -t t -z zstd -X linger.ms=1000 -X sticky.partitioning.linger.ms=0 -l "$input"
+fill_topic t zstd keyed
 run mirror --once "kafka://$addr"
 
 # shellcheck disable=SC2016 # the backticks are Markdown

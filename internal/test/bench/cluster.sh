@@ -142,7 +142,7 @@ measure() {
 fill() {
 	for codec in $codecs; do
 		"$klogfs" topic create "kafka://$addr" --topic "$codec" >/dev/null
-		kcat -P -b "$addr" -t "$codec" -p 0 -z "$codec" -l "$input"
+		fill_topic "$codec" "$codec"
 		on_cluster check '' cmp "$input" "$cluster/$codec-0/values"
 		"$klogfs" cat "kafka://$addr" "$codec" | cmp - "$input" || die "klogfs cat: the records differ from the input"
 	done

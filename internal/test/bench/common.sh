@@ -150,6 +150,19 @@ kcat_consume() {
 		-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151 -X fetch.wait.max.ms=10 -t "$@"
 }
 
+# dated [keyed] puts a timestamp and a key before each line of the input, with tabs. The times are as far apart as the field ts, and begin
+# yesterday. The key is the customer, or else empty. Records that are written in one burst would share their times, and be easier to merge.
+dated() {
+	awk -F '"' -v keyed="${1:-}" -v start=$(((EPOCHSECONDS - 3 * 3600) * 1000 - 37 * lines)) \
+		'{ printf "%.0f\t%s\t%s\n", start + 37 * NR, keyed ? $6 : "", $0 }' "$input"
+}
+
+# as_json turns such lines into those of write.jsonl.
+as_json() { awk -F '\t' '{ printf "{\"timestamp\":%s,\"key\":%s,\"value\":%s}\n", $1, $2 == "" ? "null" : "\"" $2 "\"", $3 }'; }
+
+# fill_topic TOPIC CODEC [keyed] writes the input to a topic of the broker. Each record has its own time.
+fill_topic() { dated "${3:-}" | client "$1" fill "$2"; }
+
 # timed NAME COMMAND...: runs a command and adds its time in ms to the results of NAME.
 timed() {
 	local name=$1 from to

@@ -23,7 +23,6 @@ seed=0 codecs='none lz4 zstd'
 # --- tests ------------------------------------------------------------------
 
 append() { cat "$input" >"$1-0/write"; }
-kcat_produce() { kcat -P -b "$addr" -t "$1" -p 0 "${@:2}" -l "$input"; }
 cat_often() { for ((i = 0; i < repeat; i++)); do cat "$1" >/dev/null; done; }
 
 # look NAME ARGS...: measures look-ups and stores their median. It first
@@ -55,6 +54,13 @@ write_produce() {
 	rm -r "$work/produced"
 }
 
+# refill replaces the records that cat has written in one burst.
+refill() {
+	rmdir "$mnt/topics/$codec"
+	klogfs_topic "$codec" --config "compression.type=$codec"
+	cat "$work/json" >"$mnt/$codec-0/write.jsonl"
+}
+
 # The store needs no broker, but all its peers do.
 read_klogfs() { warmed "store_read.$codec" cat "$mnt/$codec-0/values"; }
 read_peers() {
@@ -65,8 +71,7 @@ read_peers() {
 jsonl_klogfs() { timed k_jsonl cat "$mnt/none-0/records.jsonl"; }
 jsonl_kcat() { timed b_jsonl kcat_consume none -J; }
 
-# Each round creates new topics, so their files are not cached yet. cat fills a topic within a
-# second, so many records have the same timestamp.
+# Each round creates new topics, so their files are not cached yet.
 look_offset() { look k_offset -max "$lines" "$mnt/none-0/offset/%d"; }
 look_floor() { look floor -max "$lines" "$floor/d/o/%d"; }
 look_time() {
@@ -94,6 +99,7 @@ run_round() {
 		both write_klogfs write_file
 		rm "$work/file-0/write"
 		both write_produce write_synced
+		refill
 		both read_klogfs read_peers >/dev/null
 	done
 	both jsonl_klogfs jsonl_kcat >/dev/null
@@ -162,7 +168,7 @@ list_floor() { timed floor_list ls -l "$floor/dirs" >/dev/null; }
 # Copies a partition with six times the input from the broker, and syncs it.
 mirror_large() {
 	broker_topics --create --topic large --partitions 1
-	for i in 1 2 3 4 5 6; do kcat_produce large; done
+	for i in 1 2 3 4 5 6; do fill_topic large none; done
 	for ((round = 1; round <= rounds; round++)); do both mirror_klogfs mirror_client; done
 }
 mirror_klogfs() {
@@ -228,9 +234,10 @@ prepare
 go build -o "$work/bin/" ./internal/test/bench/lookup ./internal/test/bench/barefs ./internal/test/bench/biglog ./internal/test/bench/idle
 for ((round = 1; round <= rounds; round++)); do both start_version start_kcat; done
 mkdir "$work/file-0"
+dated | as_json >"$work/json"
 for codec in $codecs; do
 	broker_topics --create --topic "$codec" --partitions 1
-	kcat_produce "$codec" -z "$codec"
+	fill_topic "$codec" "$codec"
 done
 start_klogfs
 "$work/bin/barefs" -dirs "$topics" "$floor" 2>"$work/floor.log" &

@@ -8,10 +8,10 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 delay=${DELAY:-20ms} action=produce
 
-# backup NAME CODEC PARTITIONS [KCAT_FLAG...]: mirrors a topic with the input to a directory with that name.
+# backup NAME PARTITIONS COMMAND...: mirrors a topic that the command fills to a directory with that name.
 backup() {
-	create "$3"
-	kcat -P -b "$direct" -t t -z "$2" "${@:4}" -l "$input"
+	create "$2"
+	addr=$direct "${@:3}"
 	"$klogfs" mirror --once --topic t "kafka://$direct" "$work/$1" 2>>"$work/klogfs.log"
 	delete
 }
@@ -56,8 +56,8 @@ go build -o "$work/bin/" ./internal/test/bench/delay
 "$work/bin/delay" "$far" "$near" "$delay" &
 delay_pid=$! direct=$addr
 LC_ALL=C sort "$input" >"$work/sorted"
-for codec in none lz4 zstd; do backup $codec $codec 1; done
-backup tiny none 1 -X batch.num.messages=10
+for codec in none lz4 zstd; do backup $codec 1 fill_topic t $codec; done
+backup tiny 1 kcat -P -b "$direct" -t t -X batch.num.messages=10 -l "$input"
 
 measure 0ms none none 1 >/dev/null # the broker compiles its code meanwhile
 rm "$results"/*
@@ -67,7 +67,7 @@ for trip in 0ms "$delay"; do
 	for codec in none lz4 zstd; do measure "$trip" $codec $codec 1; done
 done
 measure 0ms tiny none 1
-backup wide zstd 5000 -X linger.ms=1000 -X sticky.partitioning.linger.ms=0
+backup wide 5000 fill_topic t zstd keyed
 rounds=$(((rounds + 1) / 2)) action=spread # these take long
 measure 0ms wide zstd 5000
 echo "peak memory: $(($(sort -n "$results/peak" | tail -n 1) / 1024)) MiB"

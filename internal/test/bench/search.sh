@@ -18,13 +18,10 @@ fill() {
 	local topic=$1.$2
 	"$klogfs" topic create --mount "$mnt" --topic "$topic" --partitions "$2" --config "compression.type=$1" >/dev/null
 	broker_topics --create --topic "$topic" --partitions "$2"
-	if [ "$2" = 1 ]; then
-		cat "$input" >"$mnt/$topic-0/write"
-		kcat -P -b "$addr" -t "$topic" -z "$1" -l "$input"
-	else
-		cat "$work/keyed" >"$mnt/topics/$topic/write.tsv"
-		kcat -P -b "$addr" -t "$topic" -z "$1" -K '\t' -l "$work/keyed"
-	fi
+	local keyed=keyed
+	[ "$2" != 1 ] || keyed=''
+	dated "$keyed" | as_json >"$mnt/topics/$topic/write.jsonl"
+	fill_topic "$topic" "$1" "$keyed"
 }
 
 # search NAME COMMAND...: times a command, and compares its lines with the file want.
@@ -114,8 +111,7 @@ fill_many() {
 	floor_pid=$!
 	wait_mounted "$floor" "$floor_pid" "$store.log"
 	"$klogfs" topic create --mount "$floor" --topic many --partitions "$1" >/dev/null
-	awk '{ print NR "\t" $0 }' "$store.lines" >"$store.keyed"
-	cat "$store.keyed" >"$floor/topics/many/write.tsv"
+	input=$store.lines dated keyed | as_json >"$floor/topics/many/write.jsonl"
 	"$klogfs" umount "$floor"
 	wait "$floor_pid"
 	floor_pid=''
@@ -135,7 +131,6 @@ measure_many() {
 
 prepare
 start_klogfs
-awk -F '"' '{ print $6 "\t" $0 }' "$input" >"$work/keyed" # the customer is the key
 all=(none.1 none.64 zstd.1 zstd.64 lz4.64 snappy.64 gzip.64)
 for topic in "${all[@]}"; do fill "${topic%.*}" "${topic#*.}"; done
 

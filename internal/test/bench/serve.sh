@@ -40,7 +40,7 @@ row() { echo "| $1 |$(cell "$2.klogfs")$(cell "$2.broker")$(cell "$2.bare")"; }
 prepare
 go build -o "$work/bin/" ./internal/test/bench/rawfetch
 broker_topics --create --topic lines --partitions 1
-kcat -P -b "$addr" -t lines -l "$input"
+fill_topic lines none
 sync
 segment=$work/kafka/lines-0/00000000000000000000.log
 size=$(stat -c %s "$segment") served=127.0.0.1:$(free_port) bare=127.0.0.1:$(free_port)

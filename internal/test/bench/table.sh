@@ -29,8 +29,7 @@ declare -A peers=([rows]=rows [rows_file]=rows [latest]=latest [latest_file]=lat
 fill() {
 	"$klogfs" topic create "kafka://$direct" --topic "$topic" --partitions "$partitions" --config cleanup.policy=compact >/dev/null
 	"$klogfs" cat --timeout 10m "kafka://$direct" "$topic" >/dev/null || [ $? = 1 ] # it waits for the leaders, and finds no records
-	awk -v keys="$count" -v start="$((($(date +%s) - 86400) * 1000))" \
-		'{ printf "{\"key\":\"k%d\",\"timestamp\":%.0f,\"value\":%s}\n", NR % keys, start + NR * 37, $0 }' "$input" |
+	dated | awk -F '\t' -v OFS='\t' -v keys="$count" '{ $2 = "k" NR % keys } 1' | as_json |
 		"$klogfs" produce --quiet --json "kafka://$direct" "$topic"
 	tail -n "$count" "$input" | sort >"$work/$topic.state"
 	"$klogfs" cat --latest -F -x --key "$key" --printf '%p\n' "kafka://$direct" "$topic" >"$work/$topic.partition"

@@ -2,27 +2,30 @@
 # Compares klogfs with franz-go on a topic with many partitions, over loopback and with a delay, and prints a Markdown table.
 #
 # ROUNDS, LINES and KLOGFS are as for peers.sh, and TRIPS as for cluster.sh. BEFORE is the absolute path of another klogfs, which
-# runs in each round, too. The key of a line is its customer, of which there are 100,000. These variables choose the shape:
+# runs in each round, too. The key of a line is its customer, of which there are 100,000, and each has its own time. These variables
+# choose the shape:
 #
 #   PARTITIONS=64
 #   BROKERS=1        each partition has one replica
 #   HOT_PERCENT=0    so many of the lines have the same key
 #   CODEC=none
-#   FILL=kcat        what writes the topic, and so decides the sizes of its batches: kcat, franz-go or klogfs
+#   FILL=franz-go    what writes the topic, and so decides the sizes of its batches: franz-go or klogfs
 #
 # ROWS chooses some of the names below. An untimed round checks all results, and lets the brokers compile their code.
 set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
 export LC_ALL=C
-partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none} fill=${FILL:-kcat}
-trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep consume topic mount mirror files produce keyless write tsv restore disk}
+partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none} fill=${FILL:-franz-go}
+trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat json rows grep consume topic mount mirror files produce keyless write tsv jsonl restore disk}
 delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
 # The name of the current result, and the klogfs that is measured.
 name='' binary=''
 
 declare -A titles=(
 	[cat]="\`klogfs cat\`"
+	[json]="\`klogfs cat --json\`"
+	[rows]="\`klogfs cat --format rows\`"
 	[grep]="\`klogfs cat --grep\`"
 	[consume]="\`klogfs consume\`"
 	[topic]="\`cat topics/orders/values\`"
@@ -33,6 +36,7 @@ declare -A titles=(
 	[keyless]="\`klogfs produce\`"
 	[write]="\`cat > write\`"
 	[tsv]="\`cat > write.tsv\`"
+	[jsonl]="\`cat > write.jsonl\`"
 	[restore]="\`restore\`"
 	[disk]="\`klogfs cat\` of the disk"
 )
@@ -113,6 +117,13 @@ reads() {
 	warmed "$name" "${@:2}" >/dev/null
 }
 
+# reads_json FILTER COMMAND... is like reads, for lines of JSON from which sed's filter makes the input.
+reads_json() {
+	check sorted filtered "$@"
+	warmed "$name" "${@:2}" >/dev/null
+}
+filtered() { "${@:2}" | sed "$1"; }
+
 # writes COMMAND... runs a command that writes the input to the new topic "new".
 writes() {
 	create new
@@ -146,6 +157,8 @@ finish_copy() {
 }
 
 klogfs_cat() { reads sorted with_peak "$binary" cat "kafka://$addr" orders; }
+klogfs_json() { reads_json 's/.*"value":"//; s/","headers".*//; s/\\//g' with_peak "$binary" cat --json "kafka://$addr" orders; }
+klogfs_rows() { reads_json 's/.*"value"://; s/,"headers".*//' with_peak "$binary" cat --format rows "kafka://$addr" orders; }
 klogfs_grep() { reads matches with_peak "$binary" cat --grep "$pattern" "kafka://$addr" orders; }
 klogfs_consume() { reads sorted as_new_group; }
 klogfs_disk() { reads sorted with_peak "$binary" cat "$work/backup" orders; }
@@ -155,6 +168,7 @@ klogfs_produce() { writes warmed "$name" with_peak "$binary" produce -z "$codec"
 klogfs_keyless() { writes warmed "$name" with_peak "$binary" produce -z "$codec" "kafka://$addr" new "$input"; }
 klogfs_write() { writes in_mount warmed "$name" append "$input" write; }
 klogfs_tsv() { writes in_mount warmed "$name" append "$keyed" write.tsv; }
+klogfs_jsonl() { writes in_mount warmed "$name" append "$work/json" write.jsonl; }
 klogfs_restore() {
 	writes warmed "$name" with_peak "$binary" restore --state-dir "$work/state" --rename orders=new "$work/backup" "kafka://$addr" >/dev/null
 	rm -rf "$work/state"
@@ -173,10 +187,10 @@ klogfs_files() {
 run_peer() {
 	name=$trip.$row.peer
 	case $row in
-	cat | consume | topic | mount | disk) reads sorted consume ;;
+	cat | json | rows | consume | topic | mount | disk) reads sorted consume ;;
 	grep) reads matches consume_matches ;;
 	keyless | write) writes warmed "$name" franz_go new produce "$codec" <"$input" ;;
-	produce | tsv | restore) writes warmed "$name" franz_go new keyed "$codec" <"$keyed" ;;
+	produce | tsv | jsonl | restore) writes warmed "$name" franz_go new keyed "$codec" <"$keyed" ;;
 	mirror | files)
 		warmed "$name" consume_to_file
 		rm "$work/copy"
@@ -214,15 +228,16 @@ print_row() {
 }
 
 fill() {
-	awk -F '"' -v hot="$hot_percent" '{ print (NR % 100 < hot ? "hot" : $6) "\t" $0 }' "$input" >"$keyed"
+	dated keyed | awk -F '\t' -v OFS='\t' -v hot="$hot_percent" 'NR % 100 < hot { $2 = "hot" } 1' >"$work/dated"
+	cut -f 2- "$work/dated" >"$keyed"
+	as_json <"$work/dated" >"$work/json"
 	sort "$input" >"$work/sorted"
 	grep "$pattern" "$work/sorted" >"$work/matches" || die "no line has $pattern: raise LINES"
 	create orders
 	case $fill in
-	kcat) kcat -P -b "$direct" -t orders -z "$codec" -X partitioner=murmur2 -K '\t' -l "$keyed" ;;
-	franz-go) "$work/bin/client" "$direct" orders keyed "$codec" <"$keyed" ;;
-	klogfs) "$klogfs" produce -z "$codec" -K $'\t' "kafka://$direct" orders "$keyed" 2>/dev/null ;;
-	*) die "FILL is '$fill': use kcat, franz-go or klogfs" ;;
+	franz-go) "$work/bin/client" "$direct" orders fill "$codec" <"$work/dated" ;;
+	klogfs) "$klogfs" produce --quiet --json -z "$codec" "kafka://$direct" orders "$work/json" ;;
+	*) die "FILL is '$fill': use franz-go or klogfs" ;;
 	esac
 	name=fill with_peak "$klogfs" mirror --once --topic orders "kafka://$direct" "$work/backup"
 }

@@ -1,9 +1,10 @@
 // Command client prints or produces the lines of a topic with franz-go. It is the fastest peer of klogfs that we know.
 //
 //	client BROKER TOPIC consume COUNT
-//	client BROKER TOPIC produce none|lz4|zstd < lines
-//	client BROKER TOPIC spread none|lz4|zstd < lines    gives all partitions the same share
-//	client BROKER TOPIC keyed none|lz4|zstd < lines     takes the key from before a tab
+//	client BROKER TOPIC produce CODEC < lines
+//	client BROKER TOPIC spread CODEC < lines    gives all partitions the same share
+//	client BROKER TOPIC keyed CODEC < lines     takes the key from before a tab
+//	client BROKER TOPIC fill CODEC < lines      takes a timestamp and a key from before two tabs
 package main
 
 import (
@@ -15,14 +16,17 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func main() {
-	actions := map[string]func(seed kgo.Opt, topic, arg string) error{"consume": consume, "produce": produce, "spread": spread, "keyed": keyed}
+	actions := map[string]func(seed kgo.Opt, topic, arg string) error{
+		"consume": consume, "produce": produce, "spread": spread, "keyed": keyed, "fill": fill,
+	}
 	if len(os.Args) != 5 || actions[os.Args[3]] == nil {
-		log.Fatal("usage: client BROKER TOPIC consume COUNT | produce CODEC | spread CODEC | keyed CODEC")
+		log.Fatal("usage: client BROKER TOPIC consume COUNT | produce CODEC | spread CODEC | keyed CODEC | fill CODEC")
 	}
 	if err := actions[os.Args[3]](kgo.SeedBrokers(os.Args[1]), os.Args[2], os.Args[4]); err != nil {
 		log.Fatal(err)
@@ -69,6 +73,25 @@ func keyed(seed kgo.Opt, topic, codecName string) error {
 	return produceWith(topic, codecName, record, seed)
 }
 
+// fill is like keyed, for lines that begin with a timestamp and a tab. An empty key is null.
+func fill(seed kgo.Opt, topic, codecName string) error {
+	record := func(line string) *kgo.Record {
+		timestamp, line, _ := strings.Cut(line, "\t")
+		key, value, _ := strings.Cut(line, "\t")
+		millis, err := strconv.ParseInt(timestamp, 10, 64)
+		if err != nil {
+			log.Fatal(err)
+		}
+		r := kgo.StringRecord(value)
+		r.Timestamp = time.UnixMilli(millis)
+		if key != "" {
+			r.Key = []byte(key)
+		}
+		return r
+	}
+	return produceWith(topic, codecName, record, seed)
+}
+
 // spread is like produce, but uses all partitions. By default, the client fills few of them with large batches.
 func spread(seed kgo.Opt, topic, codecName string) error {
 	return produceWith(topic, codecName, kgo.StringRecord, seed, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
@@ -77,6 +100,7 @@ func spread(seed kgo.Opt, topic, codecName string) error {
 func produceWith(topic, codecName string, record func(line string) *kgo.Record, opts ...kgo.Opt) error {
 	codec, ok := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+		"snappy": kgo.SnappyCompression(), "gzip": kgo.GzipCompression(),
 	}[codecName]
 	if !ok {
 		return fmt.Errorf("unknown codec %q", codecName)
