@@ -35,9 +35,6 @@ func TestBatchWithoutRecords(t *testing.T) {
 	if got, err := rs.AppendValues([]byte("x"), 0); err != nil || string(got) != "x" {
 		t.Errorf("values %q, %v", got, err)
 	}
-	if size, n, err := rs.ValuesSize(0); size != 0 || n != 0 || err != nil {
-		t.Errorf("size %d of %d records, %v", size, n, err)
-	}
 	if rs.Header.LastOffset() != 109 || rs.Header.NextOffset() != 110 {
 		t.Errorf("offsets to %d, then %d", rs.Header.LastOffset(), rs.Header.NextOffset())
 	}

@@ -78,9 +78,6 @@ func FuzzDecode(f *testing.F) {
 		if (err == nil) != valid || valid && !bytes.Equal(got, text) {
 			t.Fatalf("values %q, want %q, %v", got, text, err)
 		}
-		if size, _, err := rs.ValuesSize(0); (err == nil) != valid || valid && size != int64(len(text)) {
-			t.Fatalf("size %d, want %d, %v", size, len(text), err)
-		}
 		checkSkip(t, &rs)
 	})
 }

@@ -35,8 +35,8 @@ func (rs *Records) MayFind(p *Probe) bool {
 		if headers+1 != end && p.mayFindHeader(b, headers, end) {
 			return true
 		}
-		if headers+1 == end && !isKeyProbed {
-			end = skipAlike(b, at, end, shape{body - at, keyLength - at, key - at, valueLength - at, value - at})
+		if headers+1 == end {
+			end = skipAlike(b, at, end, shape{body - at, keyLength - at, key - at, valueLength - at, value - at}, isKeyProbed)
 		}
 		at = end
 	}
@@ -46,27 +46,32 @@ func (rs *Records) MayFind(p *Probe) bool {
 // A shape has the positions of the fields in a record without headers.
 type shape struct{ body, keyLength, key, valueLength, value int }
 
-// skipAlike passes the records that have the shape of the one at model, and whose value doesn't begin with 0 or 1. Most neighbors do,
-// and comparing them takes half the time of parsing.
-func skipAlike(b []byte, model, at int, s shape) int {
+// skipAlike passes the records that have the shape of the one at model, and whose value doesn't begin with 0 or 1. If the key is probed,
+// neither may that. Most neighbors are such, and comparing them takes half the time of parsing.
+func skipAlike(b []byte, model, at int, s shape, isKeyProbed bool) int {
 	limit := len(b) - s.valueLength - 8
 	valueWidth := s.value - s.valueLength
-	if at >= limit || s.key > 8 || s.body > 2 || valueWidth > 2 {
+	deltas := s.body + 1 // the head of a record is from there up to its key
+	if at >= limit || s.key-deltas > 8 || s.body > 2 || valueWidth > 2 {
 		return at
 	}
 	// The widths of the numbers must be the same, and so must the length of the key.
-	headMask := (0x8080808080808080 | ^uint64(0)<<(8*s.keyLength)) & (1<<(8*s.key) - 1)
-	head := binary.LittleEndian.Uint64(b[model:]) & headMask
+	headMask := (0x8080808080808080 | ^uint64(0)<<(8*(s.keyLength-deltas))) & (1<<(8*(s.key-deltas)) - 1)
+	head := binary.LittleEndian.Uint64(b[model+deltas:]) & headMask
+	sizeMask := uint32(0x8080) >> (8 * (2 - s.body))
+	sizeHead := binary.LittleEndian.Uint32(b[model:]) & sizeMask
 	valueMask := uint32(0x8080) >> (8 * (2 - valueWidth))
 	valueHead := binary.LittleEndian.Uint32(b[model+s.valueLength:]) & valueMask
-	sizeHigh, valueHigh := uint64(s.body-1)*0x3f80, uint32(valueWidth-1)*0x3f80
+	sizeHigh, valueHigh := uint32(s.body-1)*0x3f80, uint32(valueWidth-1)*0x3f80
 	firstByte := uint32(0xfe) << (8 * valueWidth)
 	rest := 2 * (s.value - s.body + 1) // as varints count
 	for at < limit {
-		h := binary.LittleEndian.Uint64(b[at : at+8])
+		length := binary.LittleEndian.Uint32(b[at : at+4])
+		h := binary.LittleEndian.Uint64(b[at+deltas : at+deltas+8])
 		v := binary.LittleEndian.Uint32(b[at+s.valueLength : at+s.valueLength+4])
-		size := int(h&0x7f | h>>1&sizeHigh)
-		if h&headMask != head || v&valueMask != valueHead || v&firstByte == 0 || size != int(v&0x7f|v>>1&valueHigh)+rest {
+		size := int(length&0x7f | length>>1&sizeHigh)
+		isAlike := length&sizeMask == sizeHead && h&headMask == head && v&valueMask == valueHead && size == int(v&0x7f|v>>1&valueHigh)+rest
+		if !isAlike || v&firstByte == 0 || isKeyProbed && b[at+s.key] <= 1 {
 			break
 		}
 		at += s.body + size>>1

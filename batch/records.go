@@ -94,6 +94,103 @@ func (rs *Records) Err() error { return rs.err }
 // Next decodes the next record. It returns false after the last record, or if the next one
 // is damaged. It does not allocate.
 func (rs *Records) Next(rec *Record) bool {
+	// This is nextAny for valid records with short numbers. It is twice as fast, because it makes no calls, and checks few bounds.
+	b, start := rs.b, rs.at
+	if start > len(b)-len(recordHead{}) || rs.seen == rs.Header.Count || rs.err != nil {
+		return rs.nextAny(rec)
+	}
+	head := (*recordHead)(b[start : start+len(recordHead{})])
+	size, at := head.varint(0)
+	end := start + at + int(size>>1)
+	timestamp, at := head.varint(at + 1) // after the attributes, which are unused
+	if timestamp >= goesOn {
+		timestamp, at = head.goOn(timestamp, at)
+	}
+	offset, at := head.varint(at)
+	if offset >= goesOn {
+		offset, at = head.goOn(offset, at)
+	}
+	keySize, at := head.varint(at)
+	key := start + at
+	value := key + int(keySize>>1)
+	offsetDelta := int32(offset >> 1)
+	isShort := (size|keySize|(timestamp|offset)>>14) < goesOn && (size|offset)&1 == 0 && end <= len(b) && value+2 <= end
+	if !isShort || offsetDelta <= rs.last || offsetDelta > rs.Header.LastOffsetDelta {
+		return rs.nextAny(rec)
+	}
+	valueSize := uint(b[value])
+	if value++; valueSize >= 0x80 {
+		valueSize = valueSize&0x7f | uint(b[value])<<7
+		value++
+	}
+	headers := value + int(valueSize>>1)
+	if headers >= end || valueSize >= goesOn || isBelowNull(keySize) || isBelowNull(valueSize) {
+		return rs.nextAny(rec)
+	}
+	rec.Offset = rs.Header.BaseOffset + int64(offsetDelta)
+	rec.Timestamp = rs.Header.Timestamp(int64(timestamp>>1) ^ -int64(timestamp&1))
+	rec.Key = fieldAt(b, key, keySize)
+	rec.Value = fieldAt(b, value, valueSize)
+	rec.ValuePos = rs.base + value
+	rec.headers, rec.headerCount = nil, 0
+	if headers+1 != end || b[headers] != 0 {
+		return rs.nextWithHeaders(rec, headers, end)
+	}
+	rs.pass(end, offsetDelta)
+	return true
+}
+
+// nextWithHeaders finishes Next for a record that has headers between two positions.
+func (rs *Records) nextWithHeaders(rec *Record, headers, end int) bool {
+	var f fields
+	if _, err := f.parseHeaders(rs.b[:end], headers); err != nil {
+		return rs.nextAny(rec)
+	}
+	rec.headers, rec.headerCount = rs.b[f.headers:end], f.headerCount
+	rs.pass(end, int32(rec.Offset-rs.Header.BaseOffset))
+	return true
+}
+
+// pass moves to the end of a valid record.
+func (rs *Records) pass(end int, offsetDelta int32) {
+	rs.at = end
+	rs.last = offsetDelta
+	rs.seen++
+}
+
+// fieldAt returns a key or value, given its length as the varint has it: twice the length, or 1 for null.
+func fieldAt(b []byte, at int, size uint) []byte {
+	if size == 1 {
+		return nil
+	}
+	end := at + int(size>>1)
+	return b[at:end:end]
+}
+
+func isBelowNull(size uint) bool { return size&1 != 0 && size != 1 }
+
+// A recordHead is the start of a record. It has all numbers before the key, if they are short.
+type recordHead [16]byte
+
+// goesOn is set in the result of recordHead.varint if the number has more bytes.
+const goesOn = 1 << 14
+
+// varint returns the bits of a varint's first two bytes, and the position after them.
+func (h *recordHead) varint(at int) (u uint, next int) {
+	u = uint(h[at&15])
+	if u < 0x80 {
+		return u, at + 1
+	}
+	return u&0x7f | uint(h[(at+1)&15])<<7, at + 2
+}
+
+// goOn adds up to two more bytes to the result of varint.
+func (h *recordHead) goOn(u uint, at int) (_ uint, next int) {
+	more, next := h.varint(at)
+	return u - goesOn | more<<14, next
+}
+
+func (rs *Records) nextAny(rec *Record) bool {
 	var f fields
 	if !rs.next(&f) {
 		return false
@@ -149,8 +246,8 @@ func (rs *Records) Skip(n int) {
 // if a record is damaged.
 func (rs *Records) Validate() error {
 	rs.Reset()
-	var f fields
-	for rs.next(&f) {
+	var r Record
+	for rs.Next(&r) {
 	}
 	err := rs.err
 	rs.Reset()
@@ -216,9 +313,7 @@ func (rs *Records) next(f *fields) bool {
 		rs.err = corrupt(rs.base+rs.at, ErrOffsetOrder)
 		return false
 	}
-	rs.last = f.offsetDelta
-	rs.at = f.end
-	rs.seen++
+	rs.pass(f.end, f.offsetDelta)
 	return true
 }
 
@@ -236,13 +331,6 @@ func varintAt(b []byte, at int) (uint32, int) {
 // parse finds the fields of the record at start. If it fails, it returns the position and
 // the cause.
 func (f *fields) parse(b []byte, start int) (int, error) {
-	if f.parseShort(b, start) {
-		return 0, nil
-	}
-	return f.parseAny(b, start)
-}
-
-func (f *fields) parseAny(b []byte, start int) (int, error) {
 	u, at := varintAt(b, start)
 	if at <= 0 {
 		return start, varintError(at)
@@ -282,20 +370,6 @@ func (f *fields) parseAny(b []byte, start int) (int, error) {
 		return at, failed
 	}
 	return f.parseHeaders(b, f.value+max(f.valueLen, 0))
-}
-
-// parseShort is like parseAny, but twice as fast. It returns false if the record has headers, is damaged, or has a
-// number that takes more than two bytes.
-func (f *fields) parseShort(b []byte, start int) bool {
-	size, at := shortVarint(b, start)
-	f.end = at + size
-	timestampDelta, at := shortVarint(b, at+1) // after the attributes, which are unused
-	offsetDelta, at := shortVarint(b, at)
-	f.timestampDelta, f.offsetDelta = int64(timestampDelta), int32(offsetDelta)
-	f.keyLen, f.key = shortVarint(b, at)
-	f.valueLen, f.value = shortVarint(b, f.key+max(f.keyLen, 0))
-	f.headers, f.headerCount = f.value+max(f.valueLen, 0)+1, 0
-	return f.headers == f.end && f.end <= len(b) && b[f.end-1] == 0 && f.keyLen >= -1 && f.valueLen >= -1
 }
 
 // shortVarint decodes a varint of one or two bytes, with another byte after it. It returns the value and the

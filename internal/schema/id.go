@@ -135,6 +135,10 @@ func HasID(r *batch.Record) bool {
 	if idSize(r.Value) > 0 || idSize(r.Key) > 0 {
 		return !IsMirrorMakers(r)
 	}
+	return r.HeaderCount() > 0 && hasIDInHeader(r)
+}
+
+func hasIDInHeader(r *batch.Record) bool {
 	for name := range r.Headers() {
 		if string(name) == KeyHeader || string(name) == ValueHeader {
 			var p Payload

@@ -103,11 +103,11 @@ func (s *Search) fill(ctx context.Context, b *openBatch, r span, limit int64) er
 	turn.out = s.out
 	turn.follows = s.follows
 	printed := int64(math.MinInt64)
-	turn.put = func(_ int, lines []byte, next int64) error {
-		printed = next
-		b.room.Bytes -= int64(len(lines))
+	turn.put = func(lines *Stretch) error {
+		printed = lines.shares[0].last().next
+		b.room.Bytes -= int64(lines.Size())
 		turn.isFull = b.room.Bytes <= 0
-		return s.out.write(lines)
+		return s.write(lines)
 	}
 	err := turn.print(ctx, []span{r})
 	r.at.next = max(r.at.next, printed)

@@ -4,7 +4,8 @@
 //	stream.go   divides a partition into jobs, which run on all cores ahead of the output
 //	read_ahead.go chooses the sizes of the fetches from a cluster
 //	job.go      decodes, filters and formats one range of offsets; lines.go does that for a batch
-//	merge.go    prints the lines of all streams, the earliest first; queue.go orders them
+//	merge.go    prints the lines of all streams, the earliest first; queue.go orders the streams
+//	stretch.go  takes the lines of all streams for some time; stretch_sort.go sorts them
 //	memory.go   limits the lines that wait for their turn; fetch_limit.go limits the parts that are being read
 //	overflow.go keeps the rest of a batch that finds no memory; spill.go is the file for that
 //	filter.go   selects records; print.go formats them; output.go writes them

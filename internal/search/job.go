@@ -54,7 +54,10 @@ type job struct {
 	where    func(*batch.Record) bool
 	matcher  decodingMatcher
 	failures failures
-	// row is the line that canPrint has made last in this batch, or empty.
+	writer   *format.Writer
+	// record would be allocated for each batch if it were a variable.
+	record *batch.Record
+	// row is the line that canPrint has made for the last record, or empty.
 	row []byte
 	// aborted is set if the job must not pass the record at the offset abortedAt, because it can't tell whether that is selected,
 	// or can't print it.
@@ -70,6 +73,7 @@ type job struct {
 
 // A run is one or more records that are printed without others between them, because none is later than the first.
 type run struct {
+	// timestamp is the newest one in the job so far, because a record never comes before an earlier one of its partition.
 	timestamp int64
 	// end is where their lines end in the job's text.
 	end     int
@@ -115,17 +119,15 @@ func noBatches(*batch.Decoding) iter.Seq2[*batch.Records, error] {
 // scan searches the part that read has returned.
 func (j *job) scan(ctx context.Context, part source.Part) {
 	j.text = j.s.memory.newText(part.Bytes)
-	list := runLists.Get().(*[]run)
-	j.runs = (*list)[:0]
+	j.runs = j.s.memory.newRuns(part.Bytes)
 	if j.s.latest != nil {
 		j.scanLatest(ctx, part)
 	} else {
 		j.eachBatch(ctx, part, (*job).scanBatch)
 	}
-	*list = j.runs
-	j.runs = append([]run(nil), j.runs...)
-	runLists.Put(list)
+	j.runs = shrinkRuns(j.runs)
 	j.s.memory.textPerKiB.Store(int64(len(j.text)) << 10 / max(part.Bytes, 1))
+	j.s.memory.runsPerKiB.Store(int64(len(j.runs)) << 10 / max(part.Bytes, 1))
 	j.account(part.Bytes)
 }
 
@@ -134,7 +136,9 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
 	j.matcher.decoder = &j.s.decoder
-	defer func() { j.matcher.text, j.row = nil, nil }() // the job may wait long for its turn
+	j.writer = j.s.format.NewWriter()
+	j.record = new(batch.Record)
+	defer func() { j.matcher.text, j.row, j.writer, j.record = nil, nil, nil, nil }() // the job may wait long for its turn
 	if j.s.opts.Filter.Where != nil {
 		matcher := j.s.opts.Filter.Where.Matcher(&j.s.decoder)
 		defer matcher.Release()
@@ -233,5 +237,6 @@ func (j *job) found() (n int64) {
 func (j *job) free() {
 	j.s.memory.used.Add(-j.memory)
 	recycle.Put(j.text)
+	freeRuns(j.runs)
 	j.text, j.runs, j.memory = nil, nil, 0
 }

@@ -75,6 +75,10 @@ func (j *job) selectsDecoded(r *batch.Record) bool {
 
 // canPrint ends the partition at a record whose line needs a schema that is unavailable.
 func (j *job) canPrint(p *Printer, r *batch.Record) bool {
+	j.row = j.row[:0]
+	if !j.s.format.Encoded(r) {
+		return true
+	}
 	if j.s.format.Format == format.Rows {
 		return j.makeRow(r)
 	}
@@ -88,7 +92,7 @@ func (j *job) canPrint(p *Printer, r *batch.Record) bool {
 // makeRow sets the job's row. If a record has none, it skips the record, or ends the partition there.
 func (j *job) makeRow(r *batch.Record) bool {
 	var err error
-	j.row, err = j.s.format.AppendRow(j.row[:0], r)
+	j.row, err = j.writer.AppendRow(j.row, r)
 	switch {
 	case err == nil:
 	case errors.Is(err, format.ErrUnavailable):
@@ -104,17 +108,18 @@ func (j *job) makeRow(r *batch.Record) bool {
 // appendLine appends the line of the record that candidates has found last.
 func (j *job) appendLine(dst []byte, h *batch.Header, r *batch.Record) []byte {
 	printer := j.s.opts.Printer
-	if len(j.row) > 0 && printer.isPlain() { // decoding takes most of the time
+	switch {
+	case !printer.isPlain():
+		return printer.appendRecord(dst, &j.s.format, h, r)
+	case len(j.row) > 0: // decoding takes most of the time
 		return append(dst, j.row...)
 	}
-	return printer.appendRecord(dst, &j.s.format, h, r)
+	return j.writer.AppendRecord(dst, h, r)
 }
 
-// mayLackLine reports whether canPrint must look at the records of a batch. The text of a Merger keeps the reason in place of a row.
-func (j *job) mayLackLine(recs *batch.Records) bool {
-	f := &j.s.format
-	canFail := f.Format == format.Decoded || f.Format == format.Rows && !j.s.isStrict
-	return canFail && f.MayBeEncoded(recs, true, true)
+// mayLackLines reports whether canPrint must look at the records. The text of a Merger keeps the reason in place of a row.
+func (s *stream) mayLackLines() bool {
+	return s.format.Format == format.Decoded || s.format.Format == format.Rows && !s.isStrict
 }
 
 // scanBatch adds the selected records of a batch, until the memory is used up.
@@ -122,16 +127,15 @@ func (j *job) scanBatch(recs *batch.Records) (err error) {
 	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
 		j.findHorizon(recs)
 	}
-	if j.addValues(recs) {
+	if j.addBatch(recs) {
 		j.newest = max(j.newest, recs.Header.MaxTimestamp)
 		return nil
 	}
 	c := j.candidates(recs)
-	j.row = j.row[:0]
-	if j.mayLackLine(recs) {
+	if j.s.mayLackLines() {
 		c.printer = j.s.opts.Printer
 	}
-	for r := new(batch.Record); c.next(r); {
+	for r := j.record; c.next(r); {
 		if j.s.opts.Printer != nil && !j.addLine(&recs.Header, r) {
 			j.next, j.nextTime, j.stopped = r.Offset, r.Timestamp, true
 			if j.saves {
@@ -177,13 +181,13 @@ func (j *job) findHorizon(recs *batch.Records) {
 	}
 }
 
-// addValues adds all values of a batch at once, if nothing has to be decided for each record. It reports whether it did.
-func (j *job) addValues(recs *batch.Records) bool {
+// addBatch adds the lines of a whole batch at once, if nothing has to be decided for each record. It reports whether it did.
+func (j *job) addBatch(recs *batch.Records) bool {
 	s, h := j.s, &recs.Header
-	if !j.printsAllValues(h) {
+	if !j.printsAll(h) {
 		return false
 	}
-	if !s.isUnordered || recs.Size() > s.longestRun {
+	if !s.isUnordered || recs.Size() > s.longestRun || s.format.Format != format.Values {
 		return s.joinsRecords() && j.addRuns(recs)
 	}
 	if !j.hasRoom(recs.Size()) {
@@ -198,43 +202,53 @@ func (j *job) addValues(recs *batch.Records) bool {
 	return true
 }
 
-// printsAllValues reports whether the lines of a batch are the values of all its records.
-func (j *job) printsAllValues(h *batch.Header) bool {
+// printsAll reports whether all records of a batch are printed as the format has them.
+func (j *job) printsAll(h *batch.Header) bool {
 	s := j.s
 	selectsAll := s.opts.Filter.selectsAll() && j.where == nil && s.latest == nil && h.Count > 0 && j.only.IncludesBatch(h)
-	return selectsAll && s.opts.Printer != nil && s.opts.Printer.printsValues(&s.format)
+	return selectsAll && s.opts.Printer != nil && s.opts.Printer.isPlain()
 }
 
-// addRuns is like addValues, for values that are merged by time.
+// addRuns is the part of addBatch for any format, and for lines that are merged by time.
 func (j *job) addRuns(recs *batch.Records) bool {
 	isDecoded := len(recs.Unread()) > 0 // else the batch is decompressed in pieces, and its size is unknown
-	if !isDecoded || !j.hasRoom(recs.Size()+int(recs.Header.Count)*runSize) {
+	areValues := j.s.format.Format == format.Values
+	count, room := int(recs.Header.Count), recs.Size()
+	if !areValues {
+		room = roomForLines(recs.Size(), count)
+	}
+	isPredictable := areValues || recs.Size() <= format.MaxUnsplit // escapes can make a text six times as long
+	if !isDecoded || !isPredictable || !j.hasRoom(room+count*runSize) {
 		return false
 	}
-	j.text = recycle.Grow(j.text, recs.Size())
+	defer j.writer.EndBatch()
+	if !j.writer.BeginBatch(recs) {
+		return false
+	}
+	j.text = recycle.Grow(j.text, room)
 	text := j.text
 	runs := j.runs
-	var r batch.Record
-	var full int // the length of the text at which the last run is full
-	for recs.Next(&r) {
+	r := j.record
+	// The runs are ordered by the newest timestamp so far. The last one takes more records while it is shorter than full.
+	newest, full := j.newestRun(), 0
+	for recs.Next(r) {
 		start := len(text)
-		text = append(append(text, r.Value...), '\n')
-		isFirst := len(runs) == len(j.runs)
-		if !isFirst {
-			runs[len(runs)-1].next = r.Offset
+		if areValues { // the usual case, which a call would slow down
+			text = append(append(text, r.Value...), '\n')
+		} else {
+			text = j.writer.AppendRecord(text, &recs.Header, r)
 		}
-		if j.s.isUnordered {
-			r.Timestamp = math.MaxInt64 // all later records may join it
+		if r.Timestamp > newest && !j.s.isUnordered {
+			newest, full = r.Timestamp, 0
 		}
-		if isFirst || r.Timestamp > runs[len(runs)-1].timestamp || start >= full {
-			runs = append(runs, run{timestamp: r.Timestamp})
+		if start >= full {
+			runs = append(runs, run{timestamp: newest})
 			full = start + j.s.longestRun
 		}
 		last := &runs[len(runs)-1]
-		var more int
-		text, more = recs.AppendValuesUntil(text, last.timestamp, full)
 		last.end = len(text)
-		last.records += int64(1 + more)
+		last.records++
+		last.next = r.Offset + 1
 	}
 	if recs.Err() != nil {
 		recs.Reset()
@@ -262,6 +276,8 @@ func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
 			return false
 		}
 		j.text = slices.Grow(j.text, size+largeRecord) // formatting needs some room beyond the line
+	} else if room := roomForLines(r.Size(), 1); cap(j.text)-start < room { // append would leave the old buffer to the garbage collector
+		j.text = recycle.Grow(j.text, room)
 	}
 	j.text = j.appendLine(j.text, h, r)
 	if j.mayAddLine(0) {
@@ -271,12 +287,16 @@ func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
 	return false
 }
 
+// roomForLines returns more bytes than the lines of some records usually have.
+func roomForLines(bytes, records int) int { return bytes*3/2 + 160*records }
+
 // addToRuns notes some records whose lines end the text.
 func (j *job) addToRuns(timestamp, records, next int64) {
 	if j.s.isUnordered {
 		timestamp = math.MinInt64
 	}
 	mayJoin := j.s.isUnordered || j.s.joinsRecords()
+	timestamp = max(timestamp, j.newestRun())
 	if n := len(j.runs); mayJoin && n > 0 && timestamp <= j.runs[n-1].timestamp && j.lastRunSize() < j.s.longestRun {
 		j.runs[n-1].end = len(j.text)
 		j.runs[n-1].records += records
@@ -284,6 +304,14 @@ func (j *job) addToRuns(timestamp, records, next int64) {
 		return
 	}
 	j.runs = append(j.runs, run{timestamp, len(j.text), records, next})
+}
+
+// newestRun returns the timestamp of the last run.
+func (j *job) newestRun() int64 {
+	if len(j.runs) == 0 {
+		return math.MinInt64
+	}
+	return j.runs[len(j.runs)-1].timestamp
 }
 
 func (j *job) lastRunSize() int {

@@ -2,6 +2,7 @@ package search
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -40,9 +41,9 @@ func (b *Budget) Merges() int64 { return b.merges.Load() }
 type memory struct {
 	*Budget
 	streams int64
-	// textPerKiB is how many bytes of lines the last job has found in each KiB.
-	textPerKiB atomic.Int64
-	spill      spill
+	// These are how many bytes of lines, and how many runs, the last job has found in each KiB.
+	textPerKiB, runsPerKiB atomic.Int64
+	spill                  spill
 }
 
 // join returns the memory for a merge of some partitions, which must call leave when it has freed its jobs.
@@ -80,6 +81,28 @@ func (m *memory) newText(bytes int64) []byte {
 
 // runLists has the lists in which the runs of jobs grow. If all timestamps differ, each record has a run.
 var runLists = sync.Pool{New: func() any { return new([]run) }}
+
+// newRuns returns a list for the runs of some bytes of a log.
+func (m *memory) newRuns(bytes int64) []run {
+	expected := (bytes >> 10) * m.runsPerKiB.Load()
+	list := (*runLists.Get().(*[]run))[:0]
+	return slices.Grow(list, int(min(expected+expected/4, mostText/int64(runSize))))
+}
+
+func freeRuns(runs []run) {
+	if cap(runs) > 0 {
+		runLists.Put(&runs)
+	}
+}
+
+// shrinkRuns returns runs in a list that isn't much too large.
+func shrinkRuns(runs []run) []run {
+	if len(runs) >= cap(runs)/2 {
+		return runs
+	}
+	defer freeRuns(runs)
+	return append([]run(nil), runs...)
+}
 
 // shrink returns a text in a buffer that isn't much too large. With few partitions, some waste is cheaper than a copy.
 func (m *memory) shrink(b []byte) []byte {

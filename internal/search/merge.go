@@ -2,24 +2,21 @@ package search
 
 import (
 	"context"
+	"math"
 	"sync"
 )
 
-// A head is the next record of a stream.
+// A head is the rest of a stream's current job.
 type head struct {
-	timestamp int64
-	// runs has those of the job that aren't printed yet, and printed is where they begin in its text. The record is
-	// in the first run. Without a run, the job has stopped at the record, or the record is in a later job and timestamp
-	// is only a lower bound.
+	// runs has those that aren't printed yet, and printed is where they begin in the text. Without a run, the job has stopped at
+	// the next record, or that is in a later job.
 	runs    []run
 	text    []byte
 	printed int
-	// runs is a part of near, and the job's other runs are in later. The next runs of thousands of jobs would be on more pages than
-	// the processor keeps track of.
-	near  [8]run
-	later []run
-	job   *job
-	s     *stream
+	// first and last are the timestamps of the runs when the job began. Without runs, both are a lower bound for the next record.
+	first, last int64
+	job         *job
+	s           *stream
 	// index is that of its span.
 	index int
 	// cancel ends the stream.
@@ -44,7 +41,13 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 		heads[i] = head{s: stream, index: i, cancel: cancel}
 		streams.Go(func() { stream.run(ctx, from) })
 	}
-	var waiting queue
+	return s.mergeJobs(ctx, heads)
+}
+
+// mergeJobs takes the job that ends first, and prints the lines of all streams up to there. No later job can have an earlier one.
+func (s *Search) mergeJobs(ctx context.Context, heads []head) error {
+	lines := newStretch(heads, min(s.longestRun/4, stretchBytes))
+	var ends queue
 	for i := range heads {
 		h := &heads[i]
 		h.begin(h.s.take())
@@ -53,33 +56,63 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 			return err
 		}
 		if found {
-			waiting = append(waiting, turn{h.timestamp, i})
+			lines.waiting = lines.waiting.with(turn{h.first, i})
+			ends = ends.with(turn{h.last, i})
 		}
 	}
-	for waiting.init(); len(waiting) > 0; {
-		hasPrinted, err := s.printRuns(heads, waiting)
-		if err != nil {
+	for len(ends) > 0 {
+		h := &heads[ends[0].stream]
+		hasLines := len(h.runs) > 0
+		if err := s.printUpTo(lines, ends[0]); err != nil {
 			return err
 		}
 		if s.isComplete() {
 			s.reportPassed(heads)
 			return nil
 		}
-		h := &heads[waiting[0].stream]
-		if !hasPrinted {
+		if !hasLines {
 			h.nextJob(ctx)
 		}
-		switch found, err := h.advance(ctx); {
+		switch found, err := h.advance(ctx); { // it is now first in both queues
 		case err != nil:
 			return err
 		case found:
-			waiting.replace(0, turn{h.timestamp, waiting[0].stream})
+			lines.waiting.replace(0, turn{h.first, h.index})
+			ends.replace(0, turn{h.last, h.index})
 		default:
-			waiting = waiting.withoutFirst()
+			lines.waiting = lines.waiting.withoutFirst()
+			ends = ends.withoutFirst()
 		}
 	}
 	return nil
 }
+
+// printUpTo prints the lines up to the last turn of a job, unless the output ends earlier.
+func (s *Search) printUpTo(lines *Stretch, last turn) error {
+	s.out.mu.Lock()
+	defer s.out.mu.Unlock()
+	for !s.isComplete() && lines.moveOn(last, s.mostRuns()) {
+		records, hasFailure := lines.count()
+		s.found += records
+		s.failures.isReached = s.failures.isReached || hasFailure
+		s.wanted.Add(int64(lines.Size()))
+		if err := s.put(lines); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mostRuns returns how many runs may be printed before the limit must be checked. With a limit, a printed run has one record at most.
+func (s *Search) mostRuns() int64 {
+	if s.opts.Limit == 0 {
+		return math.MaxInt64
+	}
+	return s.opts.Limit - s.found
+}
+
+// write is the default of put.
+func (s *Search) write(lines *Stretch) error { return s.out.write(lines.Text()) }
 
 // reportPassed reports the notes of the jobs within which the output has ended. A group commits their first lines, and would
 // otherwise pass deleted or damaged records in silence.
@@ -109,106 +142,23 @@ func freeJobs(heads []head) {
 	}
 }
 
-// printRuns prints lines until the first head in the queue has none. It reports whether the last line was of that head. It
-// locks the output only once, because each line may be of another head.
-func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ error) {
-	s.out.mu.Lock()
-	defer s.out.mu.Unlock()
-	mayJoin := s.tracker() == nil
-	for h := &heads[waiting[0].stream]; len(h.runs) > 0; h = &heads[waiting[0].stream] {
-		start := h.printed
-		var next int64
-		for more := true; more; {
-			s.found += h.runs[0].records
-			if h.runs[0].records == 0 {
-				s.failures.isReached = true
-			}
-			h.printed = h.runs[0].end
-			next = h.runs[0].next
-			h.dropRun()
-			more = mayJoin && len(h.runs) > 0 && h.runs[0].end-start <= s.longestRun && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
-		}
-		s.due = append(s.due, dueLines{h.text[start:h.printed], waiting[0].stream, next})
-		if len(h.runs) == 0 || s.isComplete() {
-			return true, s.printDue()
-		}
-		waiting.replace(0, turn{h.runs[0].timestamp, waiting[0].stream})
-		if len(s.due) < mostDue {
-			continue
-		}
-		if err := s.printDue(); err != nil {
-			return true, err
-		}
-	}
-	return false, s.printDue()
-}
-
-// dueLines are lines whose turn has come. They end the records of a stream below the offset next.
-type dueLines struct {
-	text   []byte
-	stream int
-	next   int64
-}
-
-const mostDue = 256
-
-// printDue prints the lines that are due. It first loads all of them into the processor's cache together. The processor can't
-// foresee the reads of dozens of texts, and would wait for each line.
-func (s *Search) printDue() (err error) {
-	const cacheLine, ahead = 64, 256
-	due := s.due
-	s.due = due[:0]
-	var bytes int64
-	for _, lines := range due {
-		bytes += int64(len(lines.text))
-		start := lines.text[:min(len(lines.text), ahead)]
-		for i := len(start) - 1; i >= 0; i -= cacheLine {
-			s.sum += start[i]
-		}
-		if len(start) > 0 {
-			s.sum += start[0]
-		}
-	}
-	s.wanted.Add(bytes)
-	for i := 0; i < len(due) && err == nil; i++ {
-		if lines := &due[i]; s.put == nil {
-			err = s.out.write(lines.text)
-		} else {
-			err = s.put(lines.stream, lines.text, lines.next)
-		}
-	}
-	return err
-}
-
-func (h *head) dropRun() {
-	h.runs = h.runs[1:]
-	if len(h.runs) == 0 {
-		h.loadRuns()
-	}
-}
-
-func (h *head) loadRuns() {
-	h.runs = h.near[:copy(h.near[:], h.later)]
-	h.later = h.later[len(h.runs):]
-}
-
 // begin makes a job the current one. It is nil after the last.
 func (h *head) begin(j *job) {
 	if h.job = j; j != nil {
-		h.later, h.text, h.printed = j.runs, j.text, 0
-		h.loadRuns()
+		h.runs, h.text, h.printed = j.runs, j.text, 0
 		if h.s.opts.Tail == nil || !h.s.isFirstRound { // takeTail has counted them
 			h.s.failures.add(j.failures)
 		}
 	}
 }
 
-// advance finds the timestamp of the stream's next record, and reports whether it has one. It returns an error if the
+// advance sets first and last, and reports whether the stream may have more records. It returns an error if the
 // search must end.
 func (h *head) advance(ctx context.Context) (bool, error) {
 	for h.job != nil {
 		if len(h.runs) > 0 {
-			h.timestamp = h.runs[0].timestamp
+			h.first = h.runs[0].timestamp
+			h.last = h.runs[len(h.runs)-1].timestamp
 			return true, nil
 		}
 		j := h.job
@@ -220,14 +170,15 @@ func (h *head) advance(ctx context.Context) (bool, error) {
 			h.stop()
 			return false, h.s.fail(ctx, h.s.at, j.err)
 		case j.stopped:
-			h.timestamp = j.nextTime
+			h.first, h.last = j.nextTime, j.nextTime
 			return true, nil
 		case j.isLast && j.next == j.end:
 			h.stop()
 			h.s.at.hasEnded = true
 			return false, nil
 		case h.s.opts.Grace != nil && j.newest >= 0: // earlier lines of other partitions needn't wait for the next match
-			h.timestamp = j.newest - h.s.opts.Grace.Milliseconds()
+			h.first = j.newest - h.s.opts.Grace.Milliseconds()
+			h.last = h.first
 			return true, nil
 		}
 		h.nextJob(ctx)
@@ -256,7 +207,7 @@ func (h *head) nextJob(ctx context.Context) {
 // endLines is called when all lines of the job are printed.
 func (h *head) endLines() error {
 	h.reportNotes()
-	h.s.at.next, h.later, h.text = h.job.next, nil, nil
+	h.s.at.next, h.runs, h.text = h.job.next, nil, nil
 	h.job.free()
 	if h.s.opts.Limit > 0 { // the output may end before the next record of this partition
 		return nil
@@ -266,10 +217,7 @@ func (h *head) endLines() error {
 
 // pass notes that the span with an index has no more lines below an offset.
 func (s *Search) pass(index int, next int64) error {
-	if s.put == nil {
-		return nil
-	}
 	s.out.mu.Lock()
 	defer s.out.mu.Unlock()
-	return s.put(index, nil, next)
+	return s.put(&Stretch{shares: []share{{stream: index, runs: []run{{next: next}}}}, runs: 1})
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 	"unicode"
@@ -59,11 +58,6 @@ const (
 	markEnd   = '\uFDD1'
 )
 
-// printsValues reports whether a line is nothing but the value of its record.
-func (p *Printer) printsValues(f *format.Formatter) bool {
-	return f.Format == format.Values && p.isPlain()
-}
-
 // isPlain reports whether the lines are those of the format.
 func (p *Printer) isPlain() bool { return p.Template == nil && !p.Prefix && !p.Color && !p.Escape }
 
@@ -91,18 +85,12 @@ func (p *Printer) checkSchemas(f *format.Formatter, r *batch.Record) error {
 	return nil
 }
 
+// appendRecord is for a printer that isn't plain.
 func (p *Printer) appendRecord(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {
-	switch {
-	case p.printsValues(f): // the usual case, which a call would slow down
-		return append(append(dst, r.Value...), '\n')
-	case p.Template != nil:
+	if p.Template != nil {
 		return p.appendTemplate(dst, f, r)
-	case p.Prefix || p.Color || p.Escape:
-		return p.appendForPeople(dst, f, h, r)
-	case r.Size() > format.MaxUnsplit: // growing piece by piece would copy the text many times
-		dst = slices.Grow(dst, int(f.Size(h, r)))
 	}
-	return f.AppendRecord(dst, h, r)
+	return p.appendForPeople(dst, f, h, r)
 }
 
 func (p *Printer) appendForPeople(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {

@@ -23,12 +23,6 @@ func (t turn) oneIfBefore(other turn) int {
 // A queue is a binary heap. The earliest turn is first.
 type queue []turn
 
-func (q queue) init() {
-	for i := len(q)/2 - 1; i >= 0; i-- {
-		q.replace(i, q[i])
-	}
-}
-
 // replace removes the turn at an index, and adds one that isn't before its parent.
 func (q queue) replace(i int, t turn) {
 	for child := 2*i + 1; child < len(q); i, child = child, 2*child+1 {
@@ -57,10 +51,4 @@ func (q queue) withoutFirst() queue {
 		q[:last].replace(0, q[last])
 	}
 	return q[:last]
-}
-
-// staysFirst reports whether the first stream would still be first with another timestamp.
-func (q queue) staysFirst(timestamp int64) bool {
-	t := turn{timestamp, q[0].stream}
-	return (len(q) < 2 || t.before(q[1])) && (len(q) < 3 || t.before(q[2]))
 }

@@ -35,9 +35,9 @@ type Merger struct {
 	Report func(error)
 }
 
-// Merge calls put with the next lines of the range with an index. They end its records below the offset next, may be empty, and are
-// valid only during the call. Merge ends at the first error of a log or of put. The ranges must be sorted by partition.
-func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, lines []byte, next int64) error) error {
+// Merge calls put with the next lines. They may be empty, and are valid only during the call. Merge ends at the first error of a log
+// or of put. The ranges must be sorted by partition.
+func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(lines *Stretch) error) error {
 	s := m.newSearch()
 	s.beginsSmall = true
 	s.wanted.Store(m.Wanted)
@@ -50,7 +50,10 @@ func (m *Merger) Merge(ctx context.Context, ranges []Range, put func(index int, 
 			indexes = append(indexes, i)
 		}
 	}
-	s.put = func(span int, lines []byte, next int64) error { return put(indexes[span], lines, next) }
+	s.put = func(lines *Stretch) error {
+		lines.indexes = indexes
+		return put(lines)
+	}
 	return s.print(ctx, spans)
 }
 

@@ -37,9 +37,9 @@ func (s *stream) readAhead(ctx context.Context, rest int64) {
 // fetchSize returns three quarters of the partition's share, unless the lines of large batches need them. More would only be worth
 // its memory if the fetches of all partitions together were too little to fill a round trip.
 func (s *stream) fetchSize() int64 {
-	const large = 1 << 20
+	const large = 512 << 10
 	share := s.memory.share()
-	enough := max(share/2, large)
+	enough := max(share/4, large)
 	return min(share*3/4, 2*share-s.held, enough, s.deserved())
 }
 

@@ -91,9 +91,8 @@ type Search struct {
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
 	memory      *memory
 	isUnordered bool
-	// put, unless it is nil, takes the lines of the span with an index in place of the output. They end its selected records below the
-	// offset next. The caller must hold the lock of the output.
-	put func(index int, lines []byte, next int64) error
+	// put takes the next lines. The caller must hold the lock of the output.
+	put func(lines *Stretch) error
 
 	// These belong to the goroutine of Run.
 	out        *output
@@ -104,9 +103,6 @@ type Search struct {
 	hasMissed bool
 	// isFull ends the output of a batch. hasBacklog is set if the last round has left records for later batches.
 	isFull, hasBacklog bool
-	// due and sum are for printDue. Without sum, the compiler would drop the reads that load the lines.
-	due []dueLines
-	sum byte
 	// follows is set if another round will come. listing has the last report about all partitions.
 	follows bool
 	listing position
@@ -144,6 +140,7 @@ func newSearch(info source.Info, opts Options, budget *Budget) *Search {
 		readers: semaphore.NewWeighted(int64(info.Readers)), fetches: newFetchLimit(info),
 		positions: map[positionKey]*position{}, tracked: map[naming.TopicPartition]*position{}, skipped: map[string]bool{},
 	}
+	s.put = s.write
 	s.cutsFetches = s.gainsFromCutting()
 	s.times.Since, s.times.Before = opts.Since, opts.Until
 	if opts.Grace != nil {

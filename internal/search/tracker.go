@@ -34,9 +34,16 @@ func (s *Search) printTracked(ctx context.Context, parts []source.State, spans [
 		return s.printBatches(ctx, spans)
 	}
 	spans = withoutEmpty(spans)
-	s.put = func(index int, lines []byte, next int64) error {
-		spans[index].at.advance(len(lines), next)
-		return s.out.write(lines)
+	s.put = func(lines *Stretch) error {
+		text := lines.Text()
+		for end, size := range lines.eachRun() {
+			spans[end.stream].at.advance(size, end.next)
+			if err := s.out.write(text[:size]); err != nil {
+				return err
+			}
+			text = text[size:]
+		}
+		return nil
 	}
 	if err := s.print(ctx, spans); err != nil || s.isComplete() {
 		return err

@@ -85,11 +85,17 @@ func countInvalid(b []byte) int {
 // characters that start there. A character may end after them, so only the sum for all words is the number
 // of invalid bytes.
 func countInvalidAt(b *[11]byte) int {
+	two, three, four := validStarts(b)
+	return bits.OnesCount64(word(b[:])&highs) - 2*bits.OnesCount64(two) - 3*bits.OnesCount64(three) - 4*bits.OnesCount64(four)
+}
+
+// validStarts returns words with the bits of the first eight bytes at which a valid character of so many bytes starts.
+func validStarts(b *[11]byte) (two, three, four uint64) {
 	// For each of the eight bytes, w1 has the next one, w2 the one after that, and so on.
 	w0, w1, w2, w3 := word(b[:]), word(b[1:]), word(b[2:]), word(b[3:])
-	two := w0 & (w0 << 1) & w1 &^ (w1 << 1) & highs // 11...... 10......
-	three := two & (w0 << 2) & w2 &^ (w2 << 1)      // 111..... 10...... 10......
-	four := three & (w0 << 3) & w3 &^ (w3 << 1)     // 1111.... 10...... 10...... 10......
+	two = w0 & (w0 << 1) & w1 &^ (w1 << 1) & highs // 11...... 10......
+	three = two & (w0 << 2) & w2 &^ (w2 << 1)      // 111..... 10...... 10......
+	four = three & (w0 << 3) & w3 &^ (w3 << 1)     // 1111.... 10...... 10...... 10......
 
 	// The first bits of a character must not be 0, because then it has a shorter form. Surrogates and
 	// characters after U+10FFFF are invalid, too.
@@ -100,5 +106,5 @@ func countInvalidAt(b *[11]byte) int {
 	two &= (top2 + nonzero) &^ (w0 << 2)
 	three &= (top3 + nonzero) & (top3 ^ 0xd800>>11*ones + nonzero) &^ (w0 << 3)
 	four &= (top4 + nonzero) &^ (top4 + nonzero - 0x10ffff>>16*ones) &^ (w0 << 4)
-	return bits.OnesCount64(w0&highs) - 2*bits.OnesCount64(two) - 3*bits.OnesCount64(three) - 4*bits.OnesCount64(four)
+	return two, three, four
 }

@@ -68,6 +68,10 @@ func decodedSize(d *Decoding, r *batch.Record) int {
 // writeDecodedValue writes a record in the format Decoded. A value that can't be decoded is an object, as most others
 // are, so that a query for a field doesn't fail.
 func (w *textWriter) writeDecodedValue(f *Formatter, r *batch.Record) {
+	if w.isPlain && w.hasDocuments && r.Value != nil {
+		w.writeBytes(r.Value)
+		return
+	}
 	var decoded []byte
 	var err error
 	if isInternal(f.Topic) {
@@ -75,7 +79,7 @@ func (w *textWriter) writeDecodedValue(f *Formatter, r *batch.Record) {
 			defer d.Release()
 			decoded = d.Value
 		}
-	} else if f.Schemas != nil {
+	} else if f.Schemas != nil && f.Schemas.HasID(r) {
 		decoded, err = f.Schemas.AppendValue(w.b[len(w.b):], r) // it is already in place if it fits
 	}
 	if err == nil {
@@ -110,12 +114,12 @@ func (w *textWriter) writeDocument(decoded, raw []byte) {
 
 // writeIfJSON writes JSON as one line. It reports whether raw is JSON.
 func (w *textWriter) writeIfJSON(raw []byte) bool {
-	valid, spaced := checkJSON(raw)
-	if !valid {
+	var c JSONChecker
+	if !c.Check(raw) {
 		return false
 	}
-	if !spaced {
-		w.writeBytes(raw)
+	if !c.hasBreaks {
+		w.writeBytes(bytes.TrimSpace(raw))
 		return true
 	}
 	for raw = bytes.TrimSpace(raw); len(raw) > 0 && !w.stopped; w.flushPiece() {

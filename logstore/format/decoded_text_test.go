@@ -24,6 +24,8 @@ func hasFakeID(b []byte) bool { return len(b) > 0 && b[0] == 0 }
 
 func (fakeSchemas) HasID(r *batch.Record) bool { return hasFakeID(r.Key) || hasFakeID(r.Value) }
 
+func (fakeSchemas) MayHaveID(*batch.Records, bool, bool) bool { return true }
+
 func (fakeSchemas) AppendKey(dst []byte, r *batch.Record) ([]byte, error) {
 	return appendFake(dst, r.Key)
 }

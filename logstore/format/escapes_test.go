@@ -10,6 +10,8 @@ import (
 	"testing"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"klogfs/internal/test/fixture"
 )
 
 // The tests in this file compare each escape with the standard library.
@@ -110,6 +112,30 @@ func TestReadBase64(t *testing.T) {
 		r, err := parsed(JSONL, `{"value":{"base64":"`+text+`"}}`)
 		if (err != nil) != (wantErr != nil) || err == nil && !bytes.Equal(r.Value, want) {
 			t.Errorf("%s: got %q, %v; want %q, %v", text, r.Value, err, want, wantErr)
+		}
+	}
+}
+
+// In binary data, TSV keeps the valid characters, wherever they begin in a word.
+func TestCharactersInBinaryTSV(t *testing.T) {
+	rng := fixture.Rand(1)
+	parts := []string{"a", "\x00", "é", "€", "🙂", "\xff", "\x80", "\xc0\x80", "\xe2\x82", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xf0\x9f"}
+	for range 20_000 {
+		var data, want []byte
+		for range rng.IntN(14) {
+			data = append(data, parts[rng.IntN(len(parts))]...)
+		}
+		for rest := data; len(rest) > 0; {
+			r, size := utf8.DecodeRune(rest)
+			if r == utf8.RuneError {
+				want = fmt.Appendf(want, `\x%02X`, rest[0])
+			} else {
+				want = append(want, rest[:size]...)
+			}
+			rest = rest[size:]
+		}
+		if got := appendBinaryTSV(nil, data); !bytes.Equal(got, want) {
+			t.Fatalf("%q becomes %q, want %q", data, got, want)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (f Formatter) AppendRecords(dst []byte, recs *batch.Records) ([]byte, error
 	if f.Format == Values {
 		return recs.AppendValues(dst, 0)
 	}
-	w := textWriter{b: dst}
+	w := textWriter{b: dst, kept: partsFor(recs), batchFacts: f.factsOf(recs)}
 	var r batch.Record
 	for recs.Next(&r) {
 		if len(w.b)-len(dst) > MaxBatchText {
@@ -60,6 +60,34 @@ func (f Formatter) AppendRecord(dst []byte, h *batch.Header, r *batch.Record) []
 	return w.b
 }
 
+// A Writer is faster than its Formatter for many records. It is not safe for concurrent use.
+type Writer struct {
+	format Formatter
+	text   textWriter
+}
+
+// NewWriter returns a writer for the records of the formatter's partition.
+func (f Formatter) NewWriter() *Writer {
+	return &Writer{format: f, text: textWriter{kept: new(commonParts)}}
+}
+
+// BeginBatch makes the writer faster for the records of a batch, of which none was read yet. It must get no others until EndBatch.
+// The result is true if none has anything to decode.
+func (w *Writer) BeginBatch(recs *batch.Records) (isPlain bool) {
+	w.text.batchFacts = w.format.factsOf(recs)
+	return w.text.isPlain
+}
+
+// EndBatch lets the writer take any records again.
+func (w *Writer) EndBatch() { w.text.batchFacts = batchFacts{} }
+
+// AppendRecord is like that of the Formatter.
+func (w *Writer) AppendRecord(dst []byte, h *batch.Header, r *batch.Record) []byte {
+	w.text.b = dst
+	w.format.write(&w.text, h, r)
+	return w.text.b
+}
+
 // Pieces returns the text that AppendRecord appends, in pieces of limited size. Use it for large
 // records, whose text can be several times as long. A piece is valid until the next one.
 func (f Formatter) Pieces(h *batch.Header, r *batch.Record) iter.Seq[[]byte] {
@@ -76,7 +104,7 @@ func (f Formatter) Size(h *batch.Header, r *batch.Record) int64 {
 		return rowSize(&f, r)
 	}
 	var s Sizes
-	s.add(&f, emptyLineSize(f.TopicPartition, h), r)
+	s.add(&f, batchFacts{}, emptyLineSize(f.TopicPartition, h), r)
 	return s[f.Format]
 }
 

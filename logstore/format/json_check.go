@@ -1,82 +1,152 @@
 package format
 
 import (
+	"encoding/binary"
 	"math/bits"
 	"unicode/utf8"
 )
 
 // isJSON reports whether b is one JSON value in UTF-8 that is nested at most MaxDepth levels deep.
 func isJSON(b []byte) bool {
-	valid, _ := checkJSON(b)
-	return valid
+	var c JSONChecker
+	return c.Check(b)
 }
 
-// checkJSON is like isJSON. It also reports whether there is white space outside of strings.
-//
-// It is one function with few calls, because most tokens are only a few bytes long.
-func checkJSON(b []byte) (valid, spaced bool) {
-	var outer [MaxDepth]byte // for each open object or array, what end was before it began
-	var end byte             // the bracket that closes the innermost one
-	at, depth, isKey := 0, 0, false
-	for uint(at) < uint(len(b)) { // a negative position stands for an error
-		switch c := b[at]; {
-		case c == '"':
-			if at = skipPlain(b, at+1); at < len(b) && b[at] == '"' {
-				at++
-			} else {
-				at = skipString(b, at)
-			}
-		case isSpace(c):
-			at, spaced = at+1, true
-			continue
-		case isKey:
-			return false, false
-		case c == '{' || c == '[':
-			if depth == MaxDepth {
-				return false, false
-			}
-			outer[depth], end, depth = end, c+'}'-'{', depth+1
-			for at++; at < len(b) && isSpace(b[at]); at++ {
-				spaced = true
-			}
-			if at == len(b) || b[at] != end {
-				isKey = c == '{'
-				continue
-			}
-		case c > '9':
-			at = skipLiteral(b, at)
-		default:
-			at = skipNumber(b, at)
-		}
-		// A key or a value has ended. Find the start of the next one.
-		for ; ; at++ {
-			if uint(at) >= uint(len(b)) {
-				return at == len(b) && depth == 0, spaced
-			}
-			if c := b[at]; isKey && c == ':' || !isKey && c == ',' && depth > 0 {
-				at, isKey = at+1, !isKey && end == '}'
-				break
-			} else if c == end && !isKey && depth > 0 {
-				depth--
-				end = outer[depth]
-			} else if spaced = true; !isSpace(c) {
-				return false, false
-			}
-		}
-	}
-	return false, false
+// A JSONChecker checks JSON. It is not safe for concurrent use.
+type JSONChecker struct {
+	// members has those of the outermost object, and after them those of earlier texts. count is the number of the former.
+	members []member
+	count   int
+	// hasBreaks is set if the last text has other white space than blanks.
+	hasBreaks bool
+}
+
+// NewJSONChecker returns a checker that notes the members of objects. It is faster if the next object has the same names.
+func NewJSONChecker() *JSONChecker { return &JSONChecker{members: make([]member, 0, 8)} }
+
+// Check reports whether b is one JSON value in UTF-8 that is nested at most MaxDepth levels deep.
+func (c *JSONChecker) Check(b []byte) bool {
+	return c.skipSpace(b, c.endOfValue(b, 0)) == len(b)
+}
+
+// endOfValue returns the position after the value that follows another position, or -1 if it isn't valid.
+func (c *JSONChecker) endOfValue(b []byte, at int) int {
+	c.count = 0
+	c.hasBreaks = false
+	return c.skipValue(b, c.skipSpace(b, at), 0)
 }
 
 func isSpace(c byte) bool { return c <= ' ' && (c == ' ' || c == '\n' || c == '\t' || c == '\r') }
 
-// The functions below return the position after a token, or -1 if it isn't valid.
+// byteAt returns 0 for a position outside of b.
+func byteAt(b []byte, at int) byte {
+	if uint(at) < uint(len(b)) {
+		return b[at]
+	}
+	return 0
+}
+
+// The functions below return the position after what they skip, or -1 if that isn't valid.
+
+// skipSpace passes -1 on.
+func (c *JSONChecker) skipSpace(b []byte, at int) int {
+	for ; uint(at) < uint(len(b)) && isSpace(b[at]); at++ {
+		c.hasBreaks = c.hasBreaks || b[at] != ' '
+	}
+	return at
+}
+
+// skipValue skips a value within so many objects and arrays.
+func (c *JSONChecker) skipValue(b []byte, at, depth int) int {
+	switch first := byteAt(b, at); {
+	case first == '"':
+		if at = skipPlain(b, at+1); byteAt(b, at) == '"' {
+			return at + 1
+		}
+		return skipString(b, at)
+	case first == '{' && depth < MaxDepth:
+		return c.skipObject(b, at, depth+1)
+	case first == '[' && depth < MaxDepth:
+		return c.skipArray(b, at, depth+1)
+	case first > '9':
+		return skipLiteral(b, at)
+	case first >= '-':
+		return skipNumber(b, at)
+	}
+	return -1
+}
+
+func (c *JSONChecker) skipArray(b []byte, at, depth int) int {
+	at = c.skipSpace(b, at+1)
+	if byteAt(b, at) == ']' {
+		return at + 1
+	}
+	for {
+		at = c.skipSpace(b, c.skipValue(b, at, depth))
+		switch byteAt(b, at) {
+		case ']':
+			return at + 1
+		case ',':
+			at = c.skipSpace(b, at+1)
+		default:
+			return -1
+		}
+	}
+}
+
+func (c *JSONChecker) skipObject(b []byte, at, depth int) int {
+	if end := c.skipSpace(b, at+1); byteAt(b, end) == '}' {
+		return end + 1
+	}
+	isNoted := depth == 1 && c.members != nil
+	for {
+		if isNoted {
+			if at = c.skipKnown(b, at); b[at] == '}' {
+				return at + 1
+			}
+		}
+		start := at + 1 // after the bracket or comma
+		name := c.skipSpace(b, start)
+		if byteAt(b, name) != '"' {
+			return -1
+		}
+		nameEnd := skipPlain(b, name+1)
+		if byteAt(b, nameEnd) != '"' {
+			nameEnd = skipString(b, nameEnd) - 1
+		}
+		if at = c.skipSpace(b, nameEnd+1); nameEnd < 0 || byteAt(b, at) != ':' {
+			return -1
+		}
+		at = c.skipSpace(b, at+1)
+		if isNoted {
+			c.note(b, start, name, nameEnd, at)
+		}
+		at = c.skipSpace(b, c.skipValue(b, at, depth))
+		if next := byteAt(b, at); next == '}' {
+			return at + 1
+		} else if next != ',' {
+			return -1
+		}
+	}
+}
 
 // skipPlain skips whole or partial words of ASCII that needs no escapes. It may stop early near the end of b.
 func skipPlain(b []byte, at int) int {
-	for ; at+8 <= len(b); at += 8 {
-		w := word(b[at:])
-		// A borrow can only set bits after the first special byte.
-		if found := ((w ^ '"'*ones - ones) | (w ^ '\\'*ones - ones) | (w - spaces) | w) & highs; found != 0 {
+	for ; at <= len(b)-8; at += 8 {
+		w := binary.LittleEndian.Uint64(b[at : at+8])
+		// The first term finds quotation marks and control characters. A borrow can only set bits after the first special byte.
+		if found := ((w ^ 2*ones - 0x21*ones) | (w ^ '\\'*ones - ones) | w) & highs; found != 0 {
+			return at + bits.TrailingZeros64(found)>>3
+		}
+	}
+	return at
+}
+
+// skipDigitWords is like skipPlain, for digits.
+func skipDigitWords(b []byte, at int) int {
+	for ; at <= len(b)-8; at += 8 {
+		w := binary.LittleEndian.Uint64(b[at:at+8]) ^ '0'*ones
+		if found := (w + (0x80-10)*ones | w) & highs; found != 0 {
 			return at + bits.TrailingZeros64(found)>>3
 		}
 	}

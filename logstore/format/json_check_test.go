@@ -12,8 +12,41 @@ import (
 func compareCheck(t *testing.T, b []byte) {
 	var compact bytes.Buffer
 	want := utf8.Valid(b) && json.Compact(&compact, b) == nil && !IsTooDeep(b)
-	if valid, spaced := checkJSON(b); valid != want || valid && spaced != (compact.Len() < len(b)) {
-		t.Fatalf("%.200q: valid is %v, and spaced is %v", b, valid, spaced)
+	for _, c := range []*JSONChecker{{}, afterObject(), NewJSONChecker()} {
+		for range 2 { // the second time, it knows the names
+			if valid := c.Check(b); valid != want || valid && c.hasBreaks != bytes.ContainsAny(b, "\t\r\n") {
+				t.Fatalf("%.200q: valid is %v, and hasBreaks is %v", b, valid, c.hasBreaks)
+			}
+			if want && c.HasMembers() {
+				compareMembers(t, c, b)
+			}
+		}
+	}
+}
+
+// object has each kind of member that a checker expects again, and others between them.
+const object = `{"id":12345678901,"a name of 27 bytes, and more": "text", "price": 12.50,"a":{"id":1},"n":null,"t":true,"zero":0,` +
+	`"a name that is too long to be compared":1,"\u0069d":7,"e":1e5,"é":"é","id":2.125,"last":1750000000000}`
+
+func afterObject() *JSONChecker {
+	c := NewJSONChecker()
+	c.Check([]byte(object))
+	return c
+}
+
+// compareMembers checks that Find gives the values that the standard library gives.
+func compareMembers(t *testing.T, c *JSONChecker, b []byte) {
+	var want map[string]json.RawMessage
+	if json.Unmarshal(b, &want) != nil {
+		return // it is no object
+	}
+	for name, value := range want {
+		if at, exists := c.Find(b, name); !exists || !bytes.HasPrefix(b[at:], value) {
+			t.Fatalf("%.200q: Find gives %d, %v for %q", b, at, exists, name)
+		}
+	}
+	if _, exists := c.Find(b, "price"); exists != (want["price"] != nil) {
+		t.Fatalf("%.200q: Find gives %v for the price", b, exists)
 	}
 }
 
@@ -24,7 +57,7 @@ func FuzzIsJSON(f *testing.F) {
 		`""`, `"\u00e9"`, `"\u00g9"`, `"\ud800"`, `"\x"`, `"\/"`, "\"\t\"", "\"\x7f\"", "\"\xff\"", `"`, `"\`, "\ufeff1",
 		"[]", "[1,]", "[,1]", "[1 2]", "{}", `{"a":1,}`, `{"a"}`, `{1:2}`, `{"a":{"b":[1,{"c":null}]}}`, "]", "{]",
 		strings.Repeat("[", MaxDepth) + strings.Repeat("]", MaxDepth), strings.Repeat("[", MaxDepth+1) + strings.Repeat("]", MaxDepth+1),
-		strings.Repeat("[", 1<<20),
+		strings.Repeat("[", 1<<20), object, "{" + strings.Repeat(`"name":1,`, mostMembers-1) + `"z":2}`, "{\n\"id\":12345678,\n\"b\":23456789}",
 	} {
 		f.Add([]byte(seed))
 	}
@@ -46,7 +79,11 @@ func TestCheckJSONTokens(t *testing.T) {
 
 // TestCheckJSONChanges replaces and inserts each byte at each position of a document, and cuts it there.
 func TestCheckJSONChanges(t *testing.T) {
-	b := []byte(`{"a long name":[-0.5e+10,120,true,false,null,{},[]],"é\n\u00e9\\":{"b":"€ and more","":[1E2]},"c":"d"}`)
+	checkChanges(t, []byte(`{"a long name":[-0.5e+10,120,true,false,null,{},[]],"é\n\u00e9\\":{"b":"€ and more","":[1E2]},"c":"d"}`))
+	checkChanges(t, []byte(object))
+}
+
+func checkChanges(t *testing.T, b []byte) {
 	for at := range b {
 		compareCheck(t, b[:at])
 		compareCheck(t, slices.Concat(b[:at], b[at+1:]))

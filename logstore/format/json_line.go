@@ -220,6 +220,18 @@ func (p *Parser) skipValue() error {
 		_, err := p.parseString()
 		return err
 	}
+	if p.checker == nil {
+		p.checker = NewJSONChecker()
+	}
+	if end := p.checker.skipSpace(p.line, p.checker.endOfValue(p.line, p.pos)); byteAt(p.line, end) == ',' || byteAt(p.line, end) == '}' {
+		p.pos = end
+		return nil
+	}
+	return p.skipOddValue()
+}
+
+// skipOddValue skips a value that is invalid or very deep, or is followed by something else than the rest of an object.
+func (p *Parser) skipOddValue() error {
 	at, depth := p.pos, 0
 	for p.pos < len(p.line) {
 		switch c := p.line[p.pos]; c {
@@ -243,27 +255,13 @@ func (p *Parser) skipValue() error {
 
 // checkSkipped checks that the text from a position up to the next byte is a valid JSON value.
 func (p *Parser) checkSkipped(at int) error {
-	b := p.line[at:p.pos]
-	if len(b) > 0 && (b[0] > '0' && isDigits(b) || string(b) == "0") {
-		return nil // an integer, the usual case
-	}
-	if isJSON(b) || json.Valid(b) { // the first is faster, but limits the depth
+	if json.Valid(p.line[at:p.pos]) {
 		return nil
 	}
 	if p.pos == len(p.line) {
 		at = p.pos
 	}
 	return p.unexpected(at, "invalid JSON value")
-}
-
-// isDigits reports whether b has only digits.
-func isDigits(b []byte) bool {
-	for _, c := range b {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return true
 }
 
 // indexSpecial returns the position of the first quote, backslash or control character of b at or

@@ -21,6 +21,7 @@ type Parser struct {
 	origin  Origin
 	// escapes is what the escapes of the line tell about its writer.
 	escapes escapes
+	checker *JSONChecker
 }
 
 // IsBlank reports whether a line without its newline has no record, and must be skipped.

@@ -37,10 +37,10 @@ func (f Format) CutAtUndecoded(text []byte) ([]byte, error) {
 const UndecodedAdvice = "the format jsonl has its bytes, and --on-corrupt skip leaves out such records"
 
 // AppendRow appends the line of a record in the format Rows. It appends nothing if the record has no row.
-func (f *Formatter) AppendRow(dst []byte, r *batch.Record) ([]byte, error) {
-	w := textWriter{b: dst}
-	err := w.writeRow(f, r)
-	return w.b, err
+func (w *Writer) AppendRow(dst []byte, r *batch.Record) ([]byte, error) {
+	w.text.b = dst
+	err := w.text.writeRow(&w.format, r)
+	return w.text.b, err
 }
 
 // writeRowOrReason writes the line of a record, unless the formatter skips it.
@@ -65,7 +65,7 @@ func (w *textWriter) writeRowOrReason(f *Formatter, r *batch.Record) {
 // writeRow writes nothing if it fails.
 func (w *textWriter) writeRow(f *Formatter, r *batch.Record) error {
 	var key, value []byte
-	if f.Encoded(r) {
+	if !w.isPlain && f.Encoded(r) {
 		d := decodings.Get().(*Decoding)
 		defer d.Release()
 		if err := f.decodeColumns(d, r); err != nil {
@@ -73,15 +73,15 @@ func (w *textWriter) writeRow(f *Formatter, r *batch.Record) error {
 		}
 		key, value = d.Key, d.Value
 	}
-	w.b = append(w.b, `{"topic":`...)
-	w.writeJSONString([]byte(f.Topic))
-	w.writeInt(`,"partition":`, int64(f.Partition))
-	w.writeInt(`,"offset":`, r.Offset)
+	w.writeStart(f, r)
 	w.b = append(w.b, `,"time":`...)
 	w.writeTime(r.Timestamp)
 	w.b = append(w.b, `,"key":`...)
 	w.writeColumn(key, r.Key)
 	w.b = append(w.b, `,"value":`...)
+	if w.hasDocuments && len(value) == 0 {
+		value = r.Value
+	}
 	w.writeColumn(value, r.Value)
 	w.b = append(w.b, `,"headers":`...)
 	w.writeHeaderObject(r)
@@ -114,10 +114,37 @@ func (w *textWriter) writeTime(timestamp int64) {
 		w.b = append(w.b, "null"...)
 		return
 	}
+	const msPerDay = 24 * 60 * 60 * 1000
+	w.writeDate(timestamp / msPerDay)
+	ms := uint32(timestamp % msPerDay)
+	second := ms / 1000
+	minute := second / 60
+	w.b = appendTwoDigits(w.b, 'T', minute/60)
+	w.b = appendTwoDigits(w.b, ':', minute%60)
+	w.b = appendTwoDigits(w.b, ':', second%60)
+	w.b = appendTwoDigits(w.b, '.', ms%1000/10)
+	w.b = append(w.b, '0'+byte(ms%10), 'Z', '"')
+}
+
+func appendTwoDigits(dst []byte, before byte, n uint32) []byte {
+	return append(dst, before, '0'+byte(n/10), '0'+byte(n%10))
+}
+
+// writeDate writes a quotation mark, and the date of a day since 1970.
+func (w *textWriter) writeDate(day int64) {
+	k := w.kept
+	if k != nil && len(k.date) > 0 && k.day == day {
+		w.b = append(w.b, k.date...)
+		return
+	}
+	at := len(w.b)
 	w.writeByte('"')
-	w.b = time.Unix(timestamp/1000, 0).UTC().AppendFormat(w.b, time.RFC3339) // any other layout takes four times as long
-	ms := timestamp % 1000
-	w.b = append(w.b[:len(w.b)-len("Z")], '.', '0'+byte(ms/100), '0'+byte(ms/10%10), '0'+byte(ms%10), 'Z', '"')
+	w.b = time.Unix(day*24*60*60, 0).UTC().AppendFormat(w.b, time.RFC3339) // any other layout takes four times as long
+	w.b = w.b[:len(w.b)-len("T00:00:00Z")]
+	if k != nil {
+		k.date = append(k.date[:0], w.b[at:]...)
+		k.day = day
+	}
 }
 
 // writeColumn is like writeDocument. But text that only happens to be JSON, such as the key 007 beside 123, must not give a column
@@ -154,6 +181,10 @@ type header struct {
 }
 
 func (w *textWriter) writeHeaderObject(r *batch.Record) {
+	if r.HeaderCount() == 0 {
+		w.b = append(w.b, "{}"...)
+		return
+	}
 	all := make([]header, 0, 8)
 	count := 0
 	for name, value := range r.Headers() {
@@ -205,11 +236,58 @@ var rowCounters = sync.Pool{New: func() any {
 	return c
 }}
 
-func rowSize(f *Formatter, r *batch.Record) int64 {
-	c := rowCounters.Get().(*rowCounter)
-	defer rowCounters.Put(c)
-	c.size = 0
-	c.writeRowOrReason(f, r)
+// rowsSize returns the length of the rows of the unread records.
+func rowsSize(f *Formatter, recs *batch.Records) int64 {
+	c := newRowCounter()
+	c.kept = partsFor(recs)
+	c.batchFacts = f.factsOf(recs)
+	isSimple := c.isPlain && c.hasDocuments
+	var r batch.Record
+	var frame int64 // the length of a row without its offset, key and value
+	for recs.Next(&r) {
+		if !isSimple || !hasSimpleRow(&r) {
+			c.writeRowOrReason(f, &r)
+			c.flushPiece()
+			continue
+		}
+		if frame == 0 {
+			frame = c.sizeOf(f, &batch.Record{Timestamp: r.Timestamp}) - int64(len("0"+"null"+"null"))
+		}
+		c.size += frame + int64(intSize(r.Offset)+jsonSize(r.Key)+len(r.Value))
+	}
+	return c.finish()
+}
+
+// hasSimpleRow reports whether a record has a value, no headers, a year of four digits, and a key that can't be nested.
+func hasSimpleRow(r *batch.Record) bool {
+	const year10000 = 253402300800000
+	first := byteAt(r.Key, 0)
+	isFlat := first != '{' && first != '[' && !isSpace(first) && !hasBOM(r.Key)
+	return isFlat && r.Value != nil && r.HeaderCount() == 0 && r.Timestamp >= 0 && r.Timestamp < year10000
+}
+
+// sizeOf returns the length of a short row without counting it.
+func (c *rowCounter) sizeOf(f *Formatter, r *batch.Record) int64 {
 	c.flush()
-	return c.size
+	c.writeRowOrReason(f, r)
+	size := len(c.b)
+	c.b = c.b[:0]
+	return int64(size)
+}
+
+func rowSize(f *Formatter, r *batch.Record) int64 {
+	c := newRowCounter()
+	c.writeRowOrReason(f, r)
+	return c.finish()
+}
+
+func newRowCounter() *rowCounter { return rowCounters.Get().(*rowCounter) }
+
+// finish returns the length of all rows. The caller must not use c afterwards.
+func (c *rowCounter) finish() int64 {
+	c.flush()
+	size := c.size
+	c.size, c.kept, c.batchFacts = 0, nil, batchFacts{}
+	rowCounters.Put(c)
+	return size
 }

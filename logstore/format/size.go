@@ -27,9 +27,13 @@ func (f Format) Measures(other Format) bool {
 func (s *Sizes) AddRecords(f Formatter, recs *batch.Records) error {
 	sum, line := *s, emptyLineSize(f.TopicPartition, &recs.Header)
 	recs.Reset()
-	var r batch.Record
-	for recs.Next(&r) {
-		sum.add(&f, line, &r)
+	if f.Format == Rows {
+		sum[Rows] += rowsSize(&f, recs)
+	} else {
+		facts := f.factsOf(recs)
+		for r := new(batch.Record); recs.Next(r); {
+			sum.add(&f, facts, line, r)
+		}
 	}
 	err := recs.Err()
 	recs.Reset()
@@ -39,12 +43,32 @@ func (s *Sizes) AddRecords(f Formatter, recs *batch.Records) error {
 	return err
 }
 
-// add adds a record. line is the result of emptyLineSize.
-func (s *Sizes) add(f *Formatter, line int, r *batch.Record) {
-	if f.Format == Rows {
-		s[Rows] += rowSize(f, r)
-		return
+// RecordsSize returns the length of a decoded batch's text. It is faster than AddRecords if the other formats aren't needed.
+func (f Formatter) RecordsSize(recs *batch.Records) (size int64, err error) {
+	recs.Reset()
+	if f.Format == Values || f.Format == Decoded && f.factsOf(recs) == (batchFacts{isPlain: true, hasDocuments: true}) {
+		return valuesSize(recs, f.Format)
 	}
+	var sizes Sizes
+	err = sizes.AddRecords(f, recs)
+	return sizes[f.Format], err
+}
+
+// valuesSize is for a format in which the lines are the values.
+func valuesSize(recs *batch.Records, f Format) (size int64, _ error) {
+	defer recs.Reset()
+	var r batch.Record
+	for recs.Next(&r) {
+		size += int64(len(r.Value) + len("\n"))
+		if r.Value == nil && f == Decoded {
+			size += int64(len("null"))
+		}
+	}
+	return size, recs.Err()
+}
+
+// add adds a record. line is the result of emptyLineSize.
+func (s *Sizes) add(f *Formatter, facts batchFacts, line int, r *batch.Record) {
 	keyJSON, keyTSV := fieldSizes(r.Key)
 	valueJSON, valueTSV := fieldSizes(r.Value)
 	if hasBOM(r.Key) {
@@ -56,8 +80,13 @@ func (s *Sizes) add(f *Formatter, line int, r *batch.Record) {
 		return
 	}
 	s[JSONL] += int64(line + intSize(r.Offset) + intSize(r.Timestamp) + keyJSON + valueJSON + headersSize(r))
-	d := f.Decode(r, true)
-	if f.Format == Decoded {
+	var d *Decoding
+	if !facts.isPlain {
+		d = f.Decode(r, true)
+	}
+	if d == nil && facts.hasDocuments && r.Value != nil {
+		s[Decoded] += int64(len(r.Value) + len("\n"))
+	} else if f.Format == Decoded {
 		s[Decoded] += int64(decodedValueSize(d, r) + len("\n"))
 	}
 	if d != nil {
@@ -78,11 +107,14 @@ func emptyLineSize(tp naming.TopicPartition, h *batch.Header) int {
 
 // headersSize returns the length of the headers in a JSON array, without its brackets.
 func headersSize(r *batch.Record) int {
+	if r.HeaderCount() == 0 {
+		return 0
+	}
 	size := 0
 	for name, value := range r.Headers() {
 		size += len(`[,],`) + jsonSize(name) + jsonSize(value)
 	}
-	return max(size-len(","), 0) // no comma after the last one
+	return size - len(",") // no comma after the last one
 }
 
 // jsonSize returns the length of the text that jsonBytes writes.
@@ -95,6 +127,9 @@ func jsonSize(b []byte) int {
 func fieldSizes(b []byte) (json, tsv int) {
 	if b == nil {
 		return len("null"), len(`\N`)
+	}
+	if len(b) <= shortField && needsNoEscapes(b) {
+		return len(b) + len(`""`), len(b)
 	}
 	json, tsv, ascii := escapedSizes(b)
 	json += len(`""`)

@@ -1,14 +1,12 @@
 package format
 
 import (
+	"bytes"
 	"encoding/base64"
-	"math/bits"
 	"strconv"
 	"unicode/utf8"
 
 	"klogfs/batch"
-	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/naming"
 )
 
 // pieceSize is the number of bytes that a textWriter collects before it emits them. It is also the
@@ -22,11 +20,30 @@ type textWriter struct {
 	emit    func([]byte) bool
 	stopped bool // emit returned false
 
-	// start is the last JSON object up to its key. offset and timestamp are those of its record, and
-	// digit is the position of the last digit of the offset.
-	start             []byte
-	offset, timestamp int64
-	digit             int
+	// kept is nil unless the writer is for many records of a partition.
+	kept *commonParts
+	batchFacts
+}
+
+// commonParts are those of the last line that the next one probably has, too. Each is empty until a line has had it.
+type commonParts struct {
+	// start is a JSON object up to its offset.
+	start []byte
+	// ofBatch has the fields of the format JSONL for a timestamp type and a leader epoch.
+	ofBatch       []byte
+	timestampType batch.TimestampType
+	leaderEpoch   int32
+	// date is the start of the times of a day, which counts from 1970.
+	date []byte
+	day  int64
+}
+
+// partsFor returns nil if a batch has too few records to gain from them.
+func partsFor(recs *batch.Records) *commonParts {
+	if recs.Header.Count < 4 {
+		return nil
+	}
+	return new(commonParts)
 }
 
 // flushPiece emits the collected text if it has at least pieceSize bytes. Call it after formatting
@@ -69,7 +86,9 @@ func (w *textWriter) unlessStopped(n int) int {
 // Records with a schema ID, and those of internal topics such as __consumer_offsets, also have their
 // content in readable form in the field "decoded".
 func (w *textWriter) writeJSON(f *Formatter, h *batch.Header, r *batch.Record) {
-	w.writeStart(f.TopicPartition, h, r)
+	w.writeStart(f, r)
+	w.writeInt(`,"timestamp":`, r.Timestamp)
+	w.writeBatchFields(h)
 	w.jsonBytes(r.Key)
 	w.b = append(w.b, `,"value":`...)
 	w.jsonBytes(r.Value)
@@ -91,30 +110,46 @@ func (w *textWriter) writeJSON(f *Formatter, h *batch.Header, r *batch.Record) {
 		w.flushPiece()
 	}
 	w.writeByte(']')
-	w.writeDecoded(f, r)
+	if !w.isPlain {
+		w.writeDecoded(f, r)
+	}
 	w.writeByte('}')
 }
 
-// writeStart writes a JSON object up to its key. Usually, only the last digit differs from the previous
-// record of the batch, and a copy is much faster.
-func (w *textWriter) writeStart(tp naming.TopicPartition, h *batch.Header, r *batch.Record) {
-	at := len(w.b)
-	if w.start != nil && r.Offset == w.offset+1 && r.Offset%10 != 0 && r.Timestamp == w.timestamp {
-		w.b = append(w.b, w.start...)
-		w.b[at+w.digit]++
-	} else {
-		w.b = append(w.b, `{"topic":`...)
-		w.writeJSONString([]byte(tp.Topic))
-		w.writeInt(`,"partition":`, int64(tp.Partition))
-		w.writeInt(`,"offset":`, r.Offset)
-		w.digit = len(w.b) - 1 - at
-		w.writeInt(`,"timestamp":`, r.Timestamp)
-		w.b = append(w.b, `,"timestampType":"`...)
-		w.b = append(w.b, h.TimestampType().String()...)
-		w.writeInt(`","leaderEpoch":`, int64(h.PartitionLeaderEpoch))
-		w.b = append(w.b, `,"key":`...)
+// writeStart writes a JSON object up to the end of its offset.
+func (w *textWriter) writeStart(f *Formatter, r *batch.Record) {
+	if k := w.kept; k != nil && len(k.start) > 0 {
+		w.b = strconv.AppendInt(append(w.b, k.start...), r.Offset, 10)
+		return
 	}
-	w.start, w.offset, w.timestamp = w.b[at:], r.Offset, r.Timestamp
+	at := len(w.b)
+	w.b = append(w.b, `{"topic":"`...)
+	w.b = appendEscaped(w.b, []byte(f.Topic))
+	w.writeInt(`","partition":`, int64(f.Partition))
+	w.b = append(w.b, `,"offset":`...)
+	if w.kept != nil {
+		w.kept.start = bytes.Clone(w.b[at:])
+	}
+	w.b = strconv.AppendInt(w.b, r.Offset, 10)
+}
+
+// writeBatchFields writes the fields between the timestamp and the key.
+func (w *textWriter) writeBatchFields(h *batch.Header) {
+	k := w.kept
+	if k != nil && len(k.ofBatch) > 0 && k.timestampType == h.TimestampType() && k.leaderEpoch == h.PartitionLeaderEpoch {
+		w.b = append(w.b, k.ofBatch...)
+		return
+	}
+	at := len(w.b)
+	w.b = append(w.b, `,"timestampType":"`...)
+	w.b = append(w.b, h.TimestampType().String()...)
+	w.writeInt(`","leaderEpoch":`, int64(h.PartitionLeaderEpoch))
+	w.b = append(w.b, `,"key":`...)
+	if k != nil {
+		k.ofBatch = append(k.ofBatch[:0], w.b[at:]...)
+		k.timestampType = h.TimestampType()
+		k.leaderEpoch = h.PartitionLeaderEpoch
+	}
 }
 
 // writeInt writes the name of a field as given, and an integer.
@@ -127,12 +162,27 @@ func (w *textWriter) jsonBytes(b []byte) {
 	switch {
 	case b == nil:
 		w.b = append(w.b, "null"...)
+	case len(b) <= shortField && needsNoEscapes(b): // as most keys and headers are
+		w.b = append(append(append(w.b, '"'), b...), '"')
 	case utf8.Valid(b):
 		w.writeJSONString(b)
 	default:
 		w.writeBase64(b)
 		w.writeByte('}')
 	}
+}
+
+// shortField is the length up to which a look at each byte is faster than one at whole words.
+const shortField = 16
+
+// needsNoEscapes reports whether b is ASCII that needs no escapes in JSON.
+func needsNoEscapes(b []byte) bool {
+	for _, c := range b {
+		if c >= utf8.RuneSelf || jsonChars[c].size > 1 {
+			return false
+		}
+	}
+	return true
 }
 
 // writeBase64 writes the start of an object, with the field "base64".
@@ -170,85 +220,4 @@ func cutBetweenRunes(b []byte) int {
 		}
 	}
 	return pieceSize // not within a rune, because there are too many continuation bytes
-}
-
-// escapedBOM replaces a byte order mark at the start of a line, where a parser would ignore it.
-const escapedBOM = `\xEF\xBB\xBF`
-
-func hasBOM(key []byte) bool {
-	return len(key) >= len(usertext.BOM) && string(key[:len(usertext.BOM)]) == usertext.BOM
-}
-
-// tsvKey is like tsvField, for the first field of a line.
-func (w *textWriter) tsvKey(key []byte) {
-	if hasBOM(key) {
-		w.b, key = append(w.b, escapedBOM...), key[len(usertext.BOM):]
-	}
-	w.tsvField(key)
-}
-
-// tsvField writes a key or value in the text format of PostgreSQL's COPY.
-func (w *textWriter) tsvField(b []byte) {
-	if b == nil {
-		w.b = append(w.b, `\N`...)
-		return
-	}
-	for len(b) > pieceSize && !w.stopped {
-		n := cutBetweenRunes(b)
-		w.escapeTSV(b[:n])
-		b = b[n:]
-		w.flushPiece()
-	}
-	w.escapeTSV(b[:w.unlessStopped(len(b))])
-}
-
-// escapeTSV writes a part of a key or value.
-func (w *textWriter) escapeTSV(b []byte) {
-	const hex = "0123456789ABCDEF"
-	dst, valid := w.b, utf8.Valid(b)
-	for len(b) > 0 {
-		switch c := b[0]; c {
-		case '\t':
-			dst = append(dst, `\t`...)
-		case '\n':
-			dst = append(dst, `\n`...)
-		case '\r':
-			dst = append(dst, `\r`...)
-		case '\\':
-			dst = append(dst, `\\`...)
-		default:
-			r, n := utf8.DecodeRune(b)
-			if r == utf8.RuneError && n == 1 {
-				dst = append(dst, '\\', 'x', hex[c>>4], hex[c&15])
-			} else {
-				n += indexSpecialTSV(b[n:], valid)
-				dst = append(dst, b[:n]...)
-			}
-			b = b[n:]
-			continue
-		}
-		b = b[1:]
-	}
-	w.b = dst
-}
-
-// indexSpecialTSV returns the position of the first byte that escapeTSV has to look at, or len(b).
-// In text that isn't known to be valid UTF-8, it has to look at every byte above 127.
-func indexSpecialTSV(b []byte, valid bool) int {
-	high := uint64(highs)
-	if valid {
-		high = 0
-	}
-	at := 0
-	for ; at+8 <= len(b); at += 8 {
-		w := word(b[at:])
-		backslash := w ^ '\\'*ones
-		if found := ((backslash-ones)&^backslash|controls(w))&highs | w&high; found != 0 {
-			return at + bits.TrailingZeros64(found)/8
-		}
-	}
-	for at < len(b) && b[at] >= ' ' && b[at] != '\\' && (valid || b[at] < utf8.RuneSelf) {
-		at++
-	}
-	return at
 }

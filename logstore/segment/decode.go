@@ -67,7 +67,10 @@ type decodedSize struct {
 // reserve the right amount of memory or fail at once.
 func (s *Segment) decode(dec *batch.Decoder, b []byte, recs *batch.Records, pos int64) error {
 	place := batchPlace{s.id, pos}
-	known, _ := s.Env.Shared.costly.Get(place)
+	var known decodedSize
+	if s.Env.Shared.hasCostly.Load() {
+		known, _ = s.Env.Shared.costly.Get(place)
+	}
 	if known.err != nil {
 		return known.err
 	}
@@ -81,6 +84,7 @@ func (s *Segment) decode(dec *batch.Decoder, b []byte, recs *batch.Records, pos 
 	}
 	if errors.Is(err, batch.ErrTooLarge) || err == nil && known.bytes == 0 && dec.Holds() {
 		s.Env.Shared.costly.Add(place, decodedSize{recs.Size(), err}, 0)
+		s.Env.Shared.hasCostly.Store(true)
 	}
 	return err
 }

@@ -38,6 +38,8 @@ type Shared struct {
 	decoded lru.Cache[batchPlace, batch.Records]
 	windows lru.Cache[windowPlace, *timeWindow]
 	costly  lru.Cache[batchPlace, decodedSize]
+	// hasCostly is set once costly has an entry. Its lock would slow down the reading of tiny batches.
+	hasCostly atomic.Bool
 	// ids is the id of the newest segment.
 	ids atomic.Uint64
 }

@@ -268,8 +268,8 @@ func (t *segmentText) batchSizes(w *segment.Walker, d *batch.Decoding, all bool)
 	switch {
 	case all:
 		err = sizes.AddRecords(t.format, &d.Records)
-	case t.format.Format == format.Values && t.includesBatch(&d.Records.Header):
-		sizes[t.format.Format], _, err = d.Records.ValuesSize(0)
+	case t.includesBatch(&d.Records.Header):
+		sizes[t.format.Format], err = t.format.RecordsSize(&d.Records)
 	default:
 		sizes[t.format.Format], err = t.recordsSize(d)
 	}

@@ -99,13 +99,21 @@ func (v *View) lockUpdated(ctx context.Context, g goal) error {
 			if g.to == wholeText && !v.views.Log.Env.Own {
 				cold.note(todo)
 			}
-			err = todo.measure(ctx, g.to == wholeText && v.format.Format != format.Values, g.allowed)
+			err = todo.measure(ctx, g.to == wholeText && v.measuresOthers(), g.allowed)
 			cold.drop(todo)
 		}
 		if err != nil && !retries.Again(v.views.Log, err) {
 			return err
 		}
 	}
+}
+
+// measuresOthers reports whether measuring the whole text should also measure other formats. Plain values are much faster alone.
+func (v *View) measuresOthers() bool {
+	if f := &v.format; f.Format == format.Decoded {
+		return f.Schemas != nil && f.Schemas.InUse()
+	}
+	return v.format.Format != format.Values
 }
 
 // goal is how far the text must be measured: up to a position of the view, but not beyond the end that

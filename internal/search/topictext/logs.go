@@ -158,8 +158,13 @@ func (t *Text) checkLogs() error {
 
 // eachLog calls f for all logs, several at a time.
 func (t *Text) eachLog(ctx context.Context, f func(context.Context, *log) error) error {
+	return t.eachLogAtOnce(ctx, 64, f) // each may hold a whole fetch
+}
+
+// eachLogAtOnce is like eachLog, with a limit for the calls that wait for a cluster at a time.
+func (t *Text) eachLogAtOnce(ctx context.Context, most int, f func(context.Context, *log) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(max(t.all.Info.Readers, min(t.all.Info.SmallReads, 64))) // each may hold a whole fetch
+	g.SetLimit(max(t.all.Info.Readers, min(t.all.Info.SmallReads, most)))
 	for i := range t.logs {
 		g.Go(func() error {
 			if err := ctx.Err(); err != nil {
@@ -176,7 +181,10 @@ func (t *Text) resolve(ctx context.Context) error {
 	if !slices.ContainsFunc(t.logs, func(l log) bool { return !l.isResolved }) {
 		return nil
 	}
-	return t.eachLog(ctx, t.resolveLog)
+	if t.hasGrace() {
+		return t.eachLog(ctx, t.resolveLog)
+	}
+	return t.eachLogAtOnce(ctx, 256, t.resolveLog) // they share requests, and hardly ever fetch
 }
 
 func (t *Text) resolveLog(ctx context.Context, l *log) (err error) {

@@ -189,17 +189,19 @@ func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []sea
 		text = nil
 		return m.send(ctx, p)
 	}
-	err := merger.Merge(ctx, ranges, func(log int, lines []byte, after int64) error {
-		if len(text)+len(lines) > cap(text) {
+	err := merger.Merge(ctx, ranges, func(lines *search.Stretch) error {
+		if len(text)+lines.Size() > cap(text) {
 			if len(text) > 0 {
 				if err := send(); err != nil {
 					return err
 				}
 			}
-			text = recycle.Get(max(size, len(lines)))[:0]
+			text = recycle.Get(max(size, lines.Size()))[:0]
 		}
-		text = append(text, lines...)
-		next[log] = after
+		text = lines.AppendTo(text)
+		for log, after := range lines.Offsets() {
+			next[log] = after
+		}
 		return nil
 	})
 	if errors.Is(err, errPreempted) { // the last piece may not have been sent, so no later offsets must be
@@ -211,7 +213,8 @@ func (m *merge) makeNew(ctx context.Context, merger *search.Merger, ranges []sea
 // makeAgain makes the pieces of some entries of one round again. It reads only those of their fields that never change.
 func (m *merge) makeAgain(ctx context.Context, merger *search.Merger, ranges []search.Range, entries []indexEntry) error {
 	text := recycle.Get(entries[0].size)[:0]
-	err := merger.Merge(ctx, ranges, func(_ int, lines []byte, _ int64) error {
+	err := merger.Merge(ctx, ranges, func(stretch *search.Stretch) error {
+		lines := stretch.Text()
 		for len(text)+len(lines) >= entries[0].size {
 			rest := entries[0].size - len(text)
 			text = append(text, lines[:rest]...)

@@ -3,7 +3,9 @@ package topictext
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
@@ -21,6 +23,8 @@ type Reader struct {
 	next int64
 	// hasJumped is set once a read has begun elsewhere.
 	hasJumped bool
+	// lastLargeRead is when a read has ended that may be a part of a larger one.
+	lastLargeRead time.Time
 }
 
 // Open opens the text, which then has all records that exist now. It returns fs.ErrClosed if all its readers were closed.
@@ -51,7 +55,7 @@ func (r *Reader) ReadPages(ctx context.Context, pos int64, size int) ([]byte, *v
 }
 
 func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*view.Bytes, error) {
-	if err := r.lock(ctx); err != nil {
+	if err := r.lockInTurn(ctx, pos); err != nil {
 		return nil, err
 	}
 	defer r.unlock()
@@ -68,7 +72,28 @@ func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*
 	}
 	b.B = b.B[:n]
 	r.next = pos + int64(n)
+	if n >= mostPiece {
+		r.lastLargeRead = time.Now()
+	}
 	return b, nil
+}
+
+// lockInTurn locks the text for a read. One that is far ahead first lets large reads before it go on. Each thread of DuckDB reads its own
+// 16 MiB, so the text for the first ones would leave the cache while it is merged for the last one, and would be merged again.
+func (r *Reader) lockInTurn(ctx context.Context, pos int64) error {
+	const patience = 50 * time.Millisecond
+	for {
+		if err := r.lock(ctx); err != nil {
+			return err
+		}
+		if pos-r.index.end <= leastSpacing || time.Since(r.lastLargeRead) > patience {
+			return nil
+		}
+		r.unlock()
+		if err := timelimit.Sleep(ctx, time.Millisecond); err != nil {
+			return err
+		}
+	}
 }
 
 // forgetFailure is called when a reader gets an error, so that its next read tries again.
@@ -110,7 +135,9 @@ func (r *Reader) readInto(ctx context.Context, dest []byte, pos int64, pages boo
 	case err != nil && (n == 0 || !readsOn || ctx.Err() != nil):
 		return 0, err
 	case !r.hasJumped:
-		r.dropBefore(pos)
+		if !r.size.isTold { // DuckDB reads the first 32 MiB twice
+			r.dropBefore(pos)
+		}
 	case end > r.size.shortAt && pos < r.size.overstated: // its position has come from a size that was too large
 		return 0, errChanged
 	case pages && pos > r.index.end && r.size.wasEstimated():

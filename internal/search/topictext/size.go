@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
+	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
@@ -229,8 +230,8 @@ func (t *Text) countOn(ctx context.Context, bytes int64, from offsets) (int64, e
 	if ranges == nil {
 		return bytes, err
 	}
-	err = t.merger(math.MaxInt32).Merge(ctx, ranges, func(_ int, lines []byte, _ int64) error {
-		bytes += int64(len(lines))
+	err = t.merger(math.MaxInt32).Merge(ctx, ranges, func(lines *search.Stretch) error {
+		bytes += int64(lines.Size())
 		return nil
 	})
 	return bytes, err

@@ -33,6 +33,9 @@ func relationOf(op gojq.Operator) (relation, bool) {
 // holds reports whether a relation holds between two values.
 func (e *evaluator) holds(rel relation, l, r any) bool {
 	needsOrder := rel.less != rel.greater
+	if order, ok := compareSmallIntegers(l, r); ok {
+		return rel.has(order)
+	}
 	if needsOrder {
 		if order, ok := compareZonedTimes(l, r); ok {
 			return rel.has(order)
@@ -43,6 +46,13 @@ func (e *evaluator) holds(rel relation, l, r any) bool {
 		e.checkOrder(l, r, holds)
 	}
 	return holds
+}
+
+// compareSmallIntegers is a short cut for the most common values. One is too small for a time, so no unit is doubtful.
+func compareSmallIntegers(l, r any) (order int, ok bool) {
+	left, isLeft := l.(int)
+	right, isRight := r.(int)
+	return cmp.Compare(left, right), isLeft && isRight && min(left, right) < 1e9
 }
 
 func (rel relation) has(order int) bool {

@@ -99,8 +99,15 @@ func directField(index *gojq.Index) direct {
 		return nil
 	}
 	return func(_ *evaluator, v any) (any, bool) {
-		object, ok := v.(map[string]any)
-		return object[name], ok || v == nil
+		switch object := v.(type) {
+		case *lazyRecord:
+			return object.get(name), true
+		case *lazyObject:
+			return object.get(name), true
+		case map[string]any:
+			return object[name], true
+		}
+		return nil, v == nil
 	}
 }
 
@@ -138,6 +145,6 @@ func comparison(left, right direct, op gojq.Operator) direct {
 			return nil, false
 		}
 		l, ok := left(e, v)
-		return ok && e.holds(rel, l, r), ok
+		return ok && e.holds(rel, built(l), built(r)), ok
 	}
 }

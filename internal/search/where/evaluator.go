@@ -67,7 +67,7 @@ func (e *evaluator) compile(text string) (*gojq.Code, error) {
 }
 
 // test reports whether the expression with an index has an output that is neither false nor null.
-func (e *evaluator) test(index int, record any) (_ bool, err error) {
+func (e *evaluator) test(index int, record *lazyRecord) (_ bool, err error) {
 	x := &e.condition.expressions[index]
 	if x.direct != nil {
 		if output, ok := x.direct(e, record); ok {
@@ -85,7 +85,7 @@ func (e *evaluator) test(index int, record any) (_ bool, err error) {
 			return false, err
 		}
 	}
-	return e.run(p, record)
+	return e.run(p, record.build())
 }
 
 func (e *evaluator) run(p *program, record any) (bool, error) {

@@ -42,9 +42,11 @@ type input struct {
 	size  int
 	facts facts
 	// These are used again for each record.
-	document batch.Record
-	text     []byte
-	marks    schema.Marks
+	lazy       lazyRecord
+	key, value lazyObject
+	document   batch.Record
+	text       []byte
+	marks      schema.Marks
 }
 
 func newInput(c *Condition, f *format.Formatter, made *madeTexts) input {
@@ -54,6 +56,9 @@ func newInput(c *Condition, f *format.Formatter, made *madeTexts) input {
 			in.record.field(name).needWhole()
 		}
 	}
+	in.key.checker = format.NewJSONChecker()
+	in.value.checker = format.NewJSONChecker()
+	in.lazy = lazyRecord{shape: in.record, values: make([]any, len(in.record.fields))}
 	return in
 }
 
@@ -67,37 +72,39 @@ func (s *shape) forInput() *shape {
 }
 
 // build returns the input for a record. Each call changes and returns the same object.
-func (in *input) build(r *batch.Record) (_ any, err error) {
+func (in *input) build(r *batch.Record) (_ *lazyRecord, err error) {
 	in.made.reset()
 	in.size = 0
 	in.facts = facts{timestamp: r.Timestamp}
-	object := in.record.object
-	for _, f := range in.record.fields {
+	in.lazy.isBuilt = false
+	values := in.lazy.values
+	for i, f := range in.record.fields {
 		switch f.name {
 		case "key":
-			object[f.name], err = in.field(r, r.Key, f)
+			values[i], err = in.field(r, r.Key, f, &in.key)
 		case "value":
-			object[f.name], err = in.field(r, r.Value, f)
+			values[i], err = in.field(r, r.Value, f, &in.value)
 		case "headers":
-			object[f.name] = in.headers(r, f)
+			values[i] = in.headers(r, f)
 		case "topic":
-			object[f.name] = in.format.Topic
+			values[i] = in.format.Topic
 		case "partition":
-			object[f.name] = int(in.format.Partition)
+			values[i] = int(in.format.Partition)
 		case "offset":
-			object[f.name] = integer(r.Offset)
+			values[i] = integer(r.Offset)
 		case "timestamp":
-			object[f.name] = integer(r.Timestamp)
+			values[i] = integer(r.Timestamp)
 		}
 		if err != nil {
 			return nil, &DecodeError{f.name, err}
 		}
 	}
-	return object, nil
+	return &in.lazy, nil
 }
 
-// field returns a key or value as decoded.jsonl shows it. That format turns any bytes into valid JSON.
-func (in *input) field(r *batch.Record, raw []byte, s *shape) (_ any, err error) {
+// field returns a key or value as decoded.jsonl shows it. That format turns any bytes into valid JSON. If the bytes are an object
+// already, the result may be lazy.
+func (in *input) field(r *batch.Record, raw []byte, s *shape, lazy *lazyObject) (_ any, err error) {
 	in.text = in.text[:0]
 	in.marks = in.marks[:0]
 	if in.format.Encoded(r) {
@@ -106,6 +113,10 @@ func (in *input) field(r *batch.Record, raw []byte, s *shape) (_ any, err error)
 			return nil, withDecodeAdvice(err)
 		}
 	}
+	if len(in.text) == 0 && lazy.reset(raw, s) {
+		in.note(raw)
+		return lazy, nil
+	}
 	if len(in.text) > 0 {
 		in.text = append(in.text, '\n')
 	} else {
@@ -113,14 +124,19 @@ func (in *input) field(r *batch.Record, raw []byte, s *shape) (_ any, err error)
 		in.text = format.Formatter{Format: format.Decoded}.AppendRecord(in.text, nil, &in.document)
 		in.warnOfBinary(r, raw, s)
 	}
-	in.size += len(in.text)
-	in.facts.hasEnvelope = in.facts.hasEnvelope || bytes.HasPrefix(in.text, []byte(`{"schema":{"type":`))
+	in.note(in.text)
 	p := parser{text: in.text, marks: in.marks, made: in.made}
 	v := p.value(s)
 	if p.packed > 0 {
 		in.warnOfPacked(r, parser{text: in.text, at: p.packed - 1})
 	}
 	return v, nil
+}
+
+// note notes the JSON of a key or value.
+func (in *input) note(text []byte) {
+	in.size += len(text)
+	in.facts.hasEnvelope = in.facts.hasEnvelope || bytes.HasPrefix(text, []byte(`{"schema":{"type":`))
 }
 
 // decode appends the JSON of a key or value to the text, unless it has no schema.

@@ -10,7 +10,7 @@ import (
 	"klogfs/internal/schema"
 )
 
-// A parser turns JSON into gojq's values. It checks nothing: the text must be valid, and end with a newline.
+// A parser turns JSON into gojq's values. It checks nothing: the text must be valid, and must not end with a literal.
 type parser struct {
 	text []byte
 	at   int

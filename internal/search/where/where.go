@@ -5,7 +5,7 @@
 //
 //	where.go       compiles expressions; errors.go explains mistakes
 //	shape.go       finds the parts of a record that an expression can see
-//	input.go       builds these parts; json.go does that for a key or value
+//	input.go       builds these parts; json.go does that for a key or value, and lazy.go only on demand
 //	direct.go      runs simple expressions without gojq's virtual machine, which is slower
 //	evaluator.go   runs the others; rewrite*.go, builtins.go, wrappers.go and functions.go make them call our own operations
 //	patterns.go    limits the regular expressions that gojq keeps

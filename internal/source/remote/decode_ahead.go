@@ -95,13 +95,14 @@ func (r *run) decode(x *index) {
 	d.Decoder.Expect, d.Decoder.MaxBytes = 0, format.MaxUnsplit
 	defer func() { d.Decoder.MaxBytes = 0 }()
 	r.text = recycle.Get(int(r.bytes))[:0]
+	w := x.format.NewWriter()
 	only := x.only
 	only.From = r.from
 	for h, b := range batch.All(r.batches) {
 		if only.From >= only.To || h.LastOffset() < only.From || h.Magic < batch.Magic {
 			return
 		}
-		if !only.ExcludesBatch(h) && (d.Decoder.Decode(b, &d.Records) != nil || !r.add(x.format, &only, &d.Records)) {
+		if !only.ExcludesBatch(h) && (d.Decoder.Decode(b, &d.Records) != nil || !r.add(x.format, w, &only, &d.Records)) {
 			return
 		}
 		only.From, r.decoded = h.NextOffset(), r.decoded+len(b)
@@ -109,7 +110,7 @@ func (r *run) decode(x *index) {
 }
 
 // add adds the text of a batch. It returns false if the run would get twice its memory, or if the stream would fail at the batch.
-func (r *run) add(f format.Formatter, only *view.Selection, recs *batch.Records) bool {
+func (r *run) add(f format.Formatter, w *format.Writer, only *view.Selection, recs *batch.Records) bool {
 	text, err, most := r.text, error(nil), int(2*r.bytes)
 	if recs.Size() > min(most-len(text), 2*format.MaxUnsplit) || f.CheckSchemas(recs, only.Includes) != nil {
 		return false
@@ -117,9 +118,10 @@ func (r *run) add(f format.Formatter, only *view.Selection, recs *batch.Records)
 	if f.Format == format.Values && only.IncludesBatch(&recs.Header) { // values are shorter than their records
 		text, err = f.AppendRecords(text, recs)
 	} else {
+		w.BeginBatch(recs)
 		for record := new(batch.Record); len(text) <= most && recs.Next(record); {
 			if only.Includes(record) {
-				text = f.AppendRecord(text, &recs.Header, record)
+				text = w.AppendRecord(text, &recs.Header, record)
 			}
 		}
 		err = recs.Err()
