@@ -38,7 +38,7 @@ type handler func(req kmsg.Request, resp kmsg.Response) bool
 // testVersions are those of a testBroker.
 var testVersions = map[kmsg.Key]int16{
 	kmsg.Produce: 9, kmsg.Fetch: 13, kmsg.Metadata: 13, kmsg.CreateTopics: 7, kmsg.ApiVersions: 3, kmsg.ListGroups: 4,
-	kmsg.SASLHandshake: 1, kmsg.SASLAuthenticate: 2, kmsg.FindCoordinator: 3, kmsg.OffsetCommit: 8,
+	kmsg.SASLHandshake: 1, kmsg.SASLAuthenticate: 2, kmsg.FindCoordinator: 3, kmsg.OffsetCommit: 8, kmsg.ListOffsets: 7,
 }
 
 // newTestBroker returns a broker, and a client of it.

@@ -54,22 +54,33 @@ const (
 
 // ListOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.
 func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, timestamp int64, err error) {
+	if at >= 0 {
+		return c.searchTime(ctx, r, at)
+	}
 	resp, err := ask[*kmsg.ListOffsetsResponse](ctx, c, r.Broker, endsRequest([]Replica{r}, at))
 	if err != nil {
 		return 0, 0, err
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+	p := findListed(resp, &r)
+	switch {
+	case p == nil:
 		return 0, 0, r.incomplete()
-	}
-	if isTooOldFor(resp, at) {
+	case isTooOldFor(resp, at):
 		return -1, -1, nil
 	}
-	p := &resp.Topics[0].Partitions[0]
-	err = c.topicError(p.ErrorCode, "Read", r.Topic)
-	if at >= 0 {
-		err = readError(r.Broker, err)
+	return p.Offset, p.Timestamp, c.topicError(p.ErrorCode, "Read", r.Topic)
+}
+
+// findListed returns the answer for a partition, or nil.
+func findListed(resp *kmsg.ListOffsetsResponse, r *Replica) *kmsg.ListOffsetsResponseTopicPartition {
+	for _, t := range resp.Topics {
+		for i, p := range t.Partitions {
+			if t.Topic == r.Topic && p.Partition == r.Number {
+				return &t.Partitions[i]
+			}
+		}
 	}
-	return p.Offset, p.Timestamp, err
+	return nil
 }
 
 // isTooOldFor reports whether a broker has taken EarliestLocal or MaxTimestamp for an ordinary time.

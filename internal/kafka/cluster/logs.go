@@ -14,8 +14,7 @@ type End struct {
 	Err               error
 }
 
-// Ends is like ListOffset, for several partitions that a broker leads. The replicas of a topic must be next to each other,
-// and all must have the same value of Committed.
+// Ends is like ListOffset, for several partitions that a broker leads. All must have the same value of Committed.
 func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica, at int64) (map[naming.TopicPartition]End, error) {
 	return c.ends(ctx, b, replicas, at, "Describe")
 }
@@ -44,16 +43,21 @@ func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int6
 func endsRequest(replicas []Replica, at int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
-	for i, r := range replicas {
-		req.IsolationLevel = r.isolation()
-		if i == 0 || r.Topic != replicas[i-1].Topic {
-			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.Topic})
-		}
-		t := &req.Topics[len(req.Topics)-1]
-		p := kmsg.ListOffsetsRequestTopicPartition{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at}
-		t.Partitions = append(t.Partitions, p)
+	topics := topicIndexes{}
+	for i := range replicas {
+		addToListOffsets(req, topics, &replicas[i], at)
 	}
 	return req
+}
+
+func addToListOffsets(req *kmsg.ListOffsetsRequest, topics topicIndexes, r *Replica, at int64) {
+	req.IsolationLevel = r.isolation()
+	i, isNew := topics.find(&Replica{Topic: r.Topic}) // the request has no IDs
+	if isNew {
+		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.Topic})
+	}
+	p := kmsg.ListOffsetsRequestTopicPartition{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at}
+	req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
 }
 
 // LogSizes is like LogSize, for some logs on a broker. Without any, it is for all.

@@ -44,7 +44,7 @@ type queueRules[T any] interface {
 type queueKey struct {
 	address string
 	kind    wire.Kind
-	// index is the isolation level of fetches, and one of several connections for batches.
+	// index is the isolation level of fetches and searches, and one of several connections for batches.
 	index  int
 	byName bool
 }
@@ -176,10 +176,12 @@ func (q *queue[T]) smallInFlight() (n int) {
 }
 
 func (q *queue[T]) start() {
-	const longestWait = produceTimeout
 	req, withIDs := q.rules.newRequest()
 	r := &sharedRequest[T]{Request: req, queue: q}
-	started := wire.Request{Request: r, Kind: q.kind, Wait: longestWait}
+	started := wire.Request{Request: r, Kind: q.kind}
+	if q.kind != wire.Quick {
+		started.Wait = produceTimeout
+	}
 	if q.byName {
 		started.Request = byName{r, withIDs}
 	}

@@ -65,6 +65,8 @@ type Store struct {
 	replaced sync.Map
 	// polled has the IDs of the leaders that pollEnds has just asked.
 	polled sync.Map
+	// wasEmpty is set if the last call of surveyUnlessEmpty has found no records.
+	wasEmpty atomic.Bool
 	// isKafka is set once the only broker has turned out not to be klogfs serve.
 	isKafka atomic.Bool
 	// fetchesByID is Fetched.ByID of the last fetch.

@@ -40,6 +40,24 @@ func (p *Partition) neighbors() []*Partition {
 	return slices.DeleteFunc(near, func(other *Partition) bool { return other.leader.ID != p.leader.ID })
 }
 
+// surveyUnlessEmpty is like surveyLeader. But after empty logs, a program probably goes through many idle topics. Then it first asks only
+// for the ends, which is less than half the requests.
+func (s *Store) surveyUnlessEmpty(ctx context.Context, l *leaderLogs) {
+	areEmpty := func() bool {
+		return !slices.ContainsFunc(l.parts, func(p *Partition) bool {
+			log := p.state()
+			return log.start < log.end || log.disk.bytes > 0
+		})
+	}
+	defer func() { s.wasEmpty.Store(areEmpty()) }()
+	if s.wasEmpty.Load() && areEmpty() {
+		if s.updateEnds(ctx, l); areEmpty() {
+			return
+		}
+	}
+	s.surveyLeader(ctx, l)
+}
+
 func (s *Store) surveyLeader(ctx context.Context, l *leaderLogs) {
 	var sizes map[naming.TopicPartition]int64
 	var localStarts []cluster.End

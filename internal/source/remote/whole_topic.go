@@ -32,7 +32,7 @@ func (s *Store) topicBounds(ctx context.Context, name string, _, isOpening bool)
 		parts = t.partitions()
 		ask := s.updateEnds
 		if refreshes {
-			ask = s.surveyLeader // it also asks for the sizes
+			ask = s.surveyUnlessEmpty // it also asks for the sizes
 		}
 		err := t.askBounds(ctx, parts, ask, refreshes)
 		refreshes = true // finds new leaders for the next attempt
