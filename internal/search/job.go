@@ -57,7 +57,7 @@ type job struct {
 	writer   *format.Writer
 	// record would be allocated for each batch if it were a variable.
 	record *batch.Record
-	// row is the line that canPrint has made for the last record, or empty.
+	// row is the line that canPrint has made last in this batch, or empty.
 	row []byte
 	// aborted is set if the job must not pass the record at the offset abortedAt, because it can't tell whether that is selected,
 	// or can't print it.

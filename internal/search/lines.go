@@ -75,10 +75,6 @@ func (j *job) selectsDecoded(r *batch.Record) bool {
 
 // canPrint ends the partition at a record whose line needs a schema that is unavailable.
 func (j *job) canPrint(p *Printer, r *batch.Record) bool {
-	j.row = j.row[:0]
-	if !j.s.format.Encoded(r) {
-		return true
-	}
 	if j.s.format.Format == format.Rows {
 		return j.makeRow(r)
 	}
@@ -92,7 +88,7 @@ func (j *job) canPrint(p *Printer, r *batch.Record) bool {
 // makeRow sets the job's row. If a record has none, it skips the record, or ends the partition there.
 func (j *job) makeRow(r *batch.Record) bool {
 	var err error
-	j.row, err = j.writer.AppendRow(j.row, r)
+	j.row, err = j.writer.AppendRow(j.row[:0], r)
 	switch {
 	case err == nil:
 	case errors.Is(err, format.ErrUnavailable):
@@ -117,9 +113,11 @@ func (j *job) appendLine(dst []byte, h *batch.Header, r *batch.Record) []byte {
 	return j.writer.AppendRecord(dst, h, r)
 }
 
-// mayLackLines reports whether canPrint must look at the records. The text of a Merger keeps the reason in place of a row.
-func (s *stream) mayLackLines() bool {
-	return s.format.Format == format.Decoded || s.format.Format == format.Rows && !s.isStrict
+// mayLackLine reports whether canPrint must look at the records of a batch. The text of a Merger keeps the reason in place of a row.
+func (j *job) mayLackLine(recs *batch.Records) bool {
+	f := &j.s.format
+	canFail := f.Format == format.Decoded || f.Format == format.Rows && !j.s.isStrict
+	return canFail && f.MayBeEncoded(recs, true, true)
 }
 
 // scanBatch adds the selected records of a batch, until the memory is used up.
@@ -132,7 +130,8 @@ func (j *job) scanBatch(recs *batch.Records) (err error) {
 		return nil
 	}
 	c := j.candidates(recs)
-	if j.s.mayLackLines() {
+	j.row = j.row[:0]
+	if j.mayLackLine(recs) {
 		c.printer = j.s.opts.Printer
 	}
 	for r := j.record; c.next(r); {

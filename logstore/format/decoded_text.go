@@ -79,7 +79,7 @@ func (w *textWriter) writeDecodedValue(f *Formatter, r *batch.Record) {
 			defer d.Release()
 			decoded = d.Value
 		}
-	} else if f.Schemas != nil && f.Schemas.HasID(r) {
+	} else if f.Schemas != nil && !w.isPlain {
 		decoded, err = f.Schemas.AppendValue(w.b[len(w.b):], r) // it is already in place if it fits
 	}
 	if err == nil {
