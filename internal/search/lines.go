@@ -216,8 +216,8 @@ func (j *job) addRuns(recs *batch.Records) bool {
 	if !areValues {
 		room = roomForLines(recs.Size(), count)
 	}
-	isPredictable := areValues || recs.Size() <= format.MaxUnsplit // escapes can make a text six times as long
-	if !isDecoded || !isPredictable || !j.hasRoom(room+count*runSize) {
+	mayBeHuge := !areValues && recs.Size() > format.MaxUnsplit // a line can be six times as long as its record
+	if !isDecoded || mayBeHuge || !j.hasRoom(room+count*runSize) {
 		return false
 	}
 	defer j.writer.EndBatch()
@@ -236,6 +236,13 @@ func (j *job) addRuns(recs *batch.Records) bool {
 			text = append(append(text, r.Value...), '\n')
 		} else {
 			text = j.writer.AppendRecord(text, &recs.Header, r)
+		}
+		if grown := len(text) - len(j.text); grown > room {
+			room = grown + grown/4
+			if !j.hasRoom(room + count*runSize) {
+				recs.Reset()
+				return false
+			}
 		}
 		if r.Timestamp > newest && !j.s.isUnordered {
 			newest, full = r.Timestamp, 0

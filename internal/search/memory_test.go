@@ -53,6 +53,7 @@ func TestMemoryLimit(t *testing.T) {
 		{"large batches", 3, 1, 2000, 0, strings.Repeat("x", 1000), 1},
 		{"records above the limit", 4, 1, 2, 0, strings.Repeat("x", 2*limit), 1},
 		{"lines longer than records", 40, 1, 2, 0, strings.Repeat("\x01", 12_000), 4},
+		{"binary values as TSV", 1, 1, 100, 0, strings.Repeat("\xff", 3000), 4},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var logs []testLog
@@ -61,7 +62,11 @@ func TestMemoryLimit(t *testing.T) {
 			}
 			synctest.Test(t, func(t *testing.T) {
 				opts, line := allValues(), int64(c.growth*len(c.value)+1)
-				opts.Memory, opts.Printer.Escape = limit, c.growth > 1
+				opts.Memory, opts.Printer.Escape = limit, c.value[0] == 1
+				if c.value[0] == 0xff {
+					opts.Format = format.TSV
+					line += int64(len(`\N` + "\t"))
+				}
 				var s *search.Search
 				var written, most int64
 				s = search.New(newFake(logs...), opts, writerFunc(func(b []byte) error {

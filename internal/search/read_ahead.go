@@ -34,8 +34,8 @@ func (s *stream) readAhead(ctx context.Context, rest int64) {
 	s.ReadAhead(ctx, int(min(size, rest)))
 }
 
-// fetchSize returns three quarters of the partition's share, unless the lines of large batches need them. More would only be worth
-// its memory if the fetches of all partitions together were too little to fill a round trip.
+// fetchSize returns up to three quarters of the partition's share, unless the lines of large batches need them. A large share needs only
+// a quarter: the fetches of all partitions then fill a round trip, and new memory is slow.
 func (s *stream) fetchSize() int64 {
 	const large = 512 << 10
 	share := s.memory.share()

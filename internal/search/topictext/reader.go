@@ -78,15 +78,20 @@ func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*
 	return b, nil
 }
 
-// lockInTurn locks the text for a read. One that is far ahead first lets large reads before it go on. Each thread of DuckDB reads its own
-// 16 MiB, so the text for the first ones would leave the cache while it is merged for the last one, and would be merged again.
+// lockInTurn locks the text for a read. One that is far ahead waits as long as large reads move towards it. Each thread of DuckDB reads its
+// own 16 MiB, so the text for the first ones would leave the cache while it is merged for the last one, and would be merged again.
 func (r *Reader) lockInTurn(ctx context.Context, pos int64) error {
 	const patience = 50 * time.Millisecond
+	var end int64
+	var moved time.Time
 	for {
 		if err := r.lock(ctx); err != nil {
 			return err
 		}
-		if pos-r.index.end <= leastSpacing || time.Since(r.lastLargeRead) > patience {
+		if r.index.end != end {
+			end, moved = r.index.end, time.Now()
+		}
+		if pos-end <= leastSpacing || time.Since(r.lastLargeRead) > patience || time.Since(moved) > patience {
 			return nil
 		}
 		r.unlock()

@@ -3,8 +3,10 @@ package topictext
 import (
 	"bytes"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"klogfs/internal/base/lru"
 	"klogfs/internal/source"
@@ -67,6 +69,28 @@ func TestThreadsShareOneMerge(t *testing.T) {
 		thread.Wait()
 		if *merges != 1 || len(want) <= second {
 			t.Errorf("%d merges for %d bytes", *merges, len(want))
+		}
+	})
+}
+
+func TestFarReadDoesNotStarve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 2)
+		s.produce(30_000)
+		want := s.merged()
+		r := s.open()
+		s.readAsKernel(r, want, 0, mostPiece)
+		var isDone atomic.Bool
+		go func() {
+			s.readAsKernel(r, want, len(want)-100, len(want))
+			isDone.Store(true)
+		}()
+		for range 10 {
+			<-time.After(40 * time.Millisecond)
+			s.readAsKernel(r, want, 0, mostPiece)
+		}
+		if !isDone.Load() {
+			t.Error("the far read still waits for one that repeats itself")
 		}
 	})
 }

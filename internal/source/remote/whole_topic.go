@@ -32,7 +32,7 @@ func (s *Store) topicBounds(ctx context.Context, name string, _, isOpening bool)
 		parts = t.partitions()
 		ask := s.updateEnds
 		if refreshes {
-			ask = s.surveyUnlessEmpty // it also asks for the sizes
+			ask = s.surveyUnlessEmpty
 		}
 		err := t.askBounds(ctx, parts, ask, refreshes)
 		refreshes = true // finds new leaders for the next attempt
@@ -46,7 +46,7 @@ func (s *Store) topicBounds(ctx context.Context, name string, _, isOpening bool)
 	return all, err
 }
 
-// askBounds tells the partitions where their logs start and end, in one round trip. If refreshes is set, it also makes sure that
+// askBounds tells the partitions where their logs start and end. If refreshes is set, it also makes sure that
 // the topic has no others.
 func (t *Topic) askBounds(ctx context.Context, parts []*Partition, ask func(context.Context, *leaderLogs), refreshes bool) error {
 	var metadata errgroup.Group

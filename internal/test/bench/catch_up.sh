@@ -10,7 +10,7 @@ partitions=${PARTITIONS:-12}
 # grow LINES: adds some lines to the topic, and mirrors them.
 grow() {
 	head -n "$1" "$input" >"$work/more"
-	input=$work/more fill_topic "$topic" none keyed
+	input=$work/more lines=$1 fill_topic "$topic" none keyed
 	"$klogfs" mirror --once --topic "$topic" "kafka://$addr" "$work/$topic" 2>>"$work/klogfs.log"
 }
 

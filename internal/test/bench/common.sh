@@ -150,8 +150,8 @@ kcat_consume() {
 		-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151 -X fetch.wait.max.ms=10 -t "$@"
 }
 
-# dated [keyed] puts a timestamp and a key before each line of the input, with tabs. The times are as far apart as the field ts, and begin
-# yesterday. The key is the customer, or else empty. Records that are written in one burst would share their times, and be easier to merge.
+# dated [keyed] puts a timestamp and a key before each line of the input, with tabs. The times are as far apart as the field ts, and end
+# three hours ago. The key is the customer, or else empty. Records of one burst would share their times, and be easier to merge.
 dated() {
 	awk -F '"' -v keyed="${1:-}" -v start=$(((EPOCHSECONDS - 3 * 3600) * 1000 - 37 * lines)) \
 		'{ printf "%.0f\t%s\t%s\n", start + 37 * NR, keyed ? $6 : "", $0 }' "$input"

@@ -78,7 +78,7 @@ fill
 for ((round = 0; round <= rounds; round++)); do
 	for row in $rows; do
 		both run_klogfs run_peer
-		cmp "$work/$row.klogfs" "$work/$row.peer" || die "$row: the answers differ"
+		for column in klogfs ${BEFORE:+before}; do cmp "$work/$row.$column" "$work/$row.peer" || die "$row: the answers differ"; done
 	done
 	((round > 0)) || rm "$results"/*
 done
