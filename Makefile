@@ -149,14 +149,13 @@ bench: export KLOGFS_MIN_TIME_LIMIT = 0
 bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/test/bench/wide.sh
-	ROUNDS=$(ROUNDS) TRIPS=20ms PARTITIONS=1000 internal/test/bench/wide.sh
-	ROUNDS=$(ROUNDS) TRIPS=20ms PARTITIONS=1000 ROWS=mirror internal/test/bench/wide.sh
-	ROUNDS=$(ROUNDS) TRIPS=20ms HOT_PERCENT=95 internal/test/bench/wide.sh
-	ROUNDS=$(ROUNDS) TRIPS=20ms BROKERS=3 internal/test/bench/wide.sh
-	for partitions in 64 1000; do for batches in FILL=klogfs CODEC=zstd; do \
-		env ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror' PARTITIONS=$$partitions $$batches internal/test/bench/wide.sh || exit; \
-	done; done
-	ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror files' PARTITIONS=10000 internal/test/bench/wide.sh
+	for shape in BROKERS=3 HOT_PERCENT=95; do \
+		env ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror produce restore' $$shape internal/test/bench/wide.sh || exit; \
+	done
+	for shape in FILL=klogfs CODEC=zstd PARTITIONS=1000 PARTITIONS=10000; do \
+		env ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror files' $$shape internal/test/bench/wide.sh || exit; \
+	done
+	ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='produce restore' PARTITIONS=1000 internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/peers.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/cluster.sh
 	NETWORK=packets internal/test/bench/cluster.sh

@@ -19,7 +19,7 @@ func TestNext(t *testing.T) {
 	}
 	valid := 0
 	for range 200_000 {
-		b := appendVarlong([]byte{0}, int64(number(31)-number(31)))
+		b := appendVarlong([]byte{0}, int64(number(31)-number(30)))
 		b = field(field(appendVarint(b, int32(number(31)))))
 		headers := number(3)
 		b = appendVarint(b, int32(headers))

@@ -7,13 +7,14 @@ set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
 command -v duckdb >/dev/null || die "duckdb is missing"
-partitions=${PARTITIONS:-64} rows='cluster store rows where'
+partitions=${PARTITIONS:-64} rows='cluster store again rows where'
 # The name of the current result, and the klogfs that is measured.
 name='' binary=''
 
 declare -A titles=(
 	[cluster]="DuckDB on \`decoded.jsonl\` of a cluster | franz-go piped into DuckDB"
 	[store]="DuckDB on \`decoded.jsonl\` of a store | DuckDB on a plain file"
+	[again]="the same query again in that mount | DuckDB on a plain file"
 	[rows]="DuckDB on \`rows.jsonl\` of a store | DuckDB on a plain copy"
 	[where]="\`klogfs cat -c --where\` on a store | DuckDB on a plain file"
 )
@@ -24,6 +25,10 @@ sum_by_sku() { query "SELECT ${2:-}sku, sum(${2:-}qty) FROM read_json('$1') GROU
 sum_piped() { client orders consume "$lines" | sum_by_sku /dev/stdin; }
 
 answer() { warmed "$name" "$@" >"$work/$name"; }
+second_answer() {
+	"$@" >/dev/null
+	answer "$@"
+}
 
 # in_mount SOURCE COMMAND...
 in_mount() {
@@ -40,11 +45,13 @@ in_mount() {
 
 klogfs_cluster() { in_mount "kafka://$addr" answer sum_by_sku "$mnt/topics/orders/decoded.jsonl"; }
 klogfs_store() { in_mount "$data" answer sum_by_sku "$mnt/topics/orders/decoded.jsonl"; }
+klogfs_again() { in_mount "$data" second_answer sum_by_sku "$mnt/topics/orders/decoded.jsonl"; }
 klogfs_rows() { in_mount "$data" answer sum_by_sku "$mnt/topics/orders/rows.jsonl" value.; }
 klogfs_where() { answer "$binary" cat -c --where '.value.qty > 7 and .value.price < 10' "$data" orders; }
 
 peer_cluster() { answer sum_piped; }
 peer_store() { answer sum_by_sku "$input"; }
+peer_again() { peer_store; }
 peer_rows() { answer sum_by_sku "$work/copy.jsonl" value.; }
 peer_where() { answer query "SELECT count(*) FROM read_json('$input') WHERE qty > 7 AND price < 10"; }
 
