@@ -99,7 +99,7 @@ func (v *View) lockUpdated(ctx context.Context, g goal) error {
 			if g.to == wholeText && !v.views.Log.Env.Own {
 				cold.note(todo)
 			}
-			err = todo.measure(ctx, g.to == wholeText && v.measuresOthers(), g.allowed)
+			err = todo.measure(ctx, v.measuresOthers(g), g.allowed)
 			cold.drop(todo)
 		}
 		if err != nil && !retries.Again(v.views.Log, err) {
@@ -108,12 +108,13 @@ func (v *View) lockUpdated(ctx context.Context, g goal) error {
 	}
 }
 
-// measuresOthers reports whether measuring the whole text should also measure other formats. Plain values are much faster alone.
-func (v *View) measuresOthers() bool {
-	if f := &v.format; f.Format == format.Decoded {
-		return f.Schemas != nil && f.Schemas.InUse()
+// measuresOthers reports whether a goal should also measure other formats. Values without a schema are much faster alone.
+func (v *View) measuresOthers(g goal) bool {
+	f := &v.format
+	if f.Format == format.Decoded && !g.wantsOthers && (f.Schemas == nil || !f.Schemas.InUse()) {
+		return false
 	}
-	return v.format.Format != format.Values
+	return g.to == wholeText && f.Format != format.Values
 }
 
 // goal is how far the text must be measured: up to a position of the view, but not beyond the end that
@@ -125,6 +126,8 @@ type goal struct {
 	// offset is one that must have a position, too, or −1.
 	offset  int64
 	allowed *allowance
+	// wantsOthers is set if the other formats will be measured next.
+	wantsOthers bool
 }
 
 func (v *View) newGoal(to int64) goal {

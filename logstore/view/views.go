@@ -181,7 +181,10 @@ func (v *Views) Remaining(ctx context.Context) (most int64, err error) {
 // Measure measures the text of the log in all formats, and returns the first error. Only one of them needs a registry.
 func (v *Views) Measure(ctx context.Context) (first error) {
 	for _, f := range []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values, format.Rows} { // see Format.Measures
-		_, err := v.View(f).SizeContext(ctx)
+		view := v.View(f)
+		g := view.newGoal(wholeText)
+		g.wantsOthers = true
+		_, err := view.size(ctx, g)
 		first = cmp.Or(first, err)
 	}
 	return first
