@@ -63,25 +63,40 @@ const (
 	eventCalls    = 16
 )
 
-// watchView makes events for a view that a request opens, until the result is called.
-func (m *Mount) watchView(request context.Context, n *viewNode, r viewReader) (stop func()) {
+// viewEvents are those of an open file.
+type viewEvents struct {
+	stop func()
+	// repeat makes another event if there was one since the open.
+	repeat func()
+}
+
+// watchView makes events for a view that a request opens, until they are stopped.
+func (m *Mount) watchView(request context.Context, n *viewNode, r viewReader) viewEvents {
+	none := viewEvents{func() {}, func() {}}
 	if m.events.views == nil {
-		return func() {}
+		return none
 	}
 	file, ok := m.kernel.Watch(kernel.Of(request))
 	if !ok {
-		return func() {}
+		return none
 	}
+	growths := file.Growths()
 	key := viewKey{file, n.p.ID()}
 	view := &watchedView{path: n.name, p: n.p, to: n.only.To, topic: textOf(r)}
 	if view.topic == nil {
 		view.end = m.can.KnownEnd(n.p)
 	}
 	m.events.add(key, view)
-	return func() {
+	stop := func() {
 		m.events.remove(key)
 		file.Unwatch()
 	}
+	repeat := func() {
+		if file.Growths() != growths {
+			file.Grown()
+		}
+	}
+	return viewEvents{stop, repeat}
 }
 
 func (e *events) add(key viewKey, view *watchedView) {

@@ -151,7 +151,7 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 func (n *viewNode) opened(request context.Context, r viewReader) *viewHandle {
 	r.StopAtKnownEnd(true)
 	opener := kernel.Thread(request)
-	h := &viewHandle{r: r, n: n, opener: opener, process: opener.Process(), end: newViewEnd(), stopEvents: n.m.watchView(request, n, r)}
+	h := &viewHandle{r: r, n: n, opener: opener, process: opener.Process(), end: newViewEnd(), events: n.m.watchView(request, n, r)}
 	h.end.cleanings = h.cleanings()
 	n.m.openViews.add(h)
 	n.hasPages.Store(false)
@@ -162,7 +162,7 @@ func (n *viewNode) opened(request context.Context, r viewReader) *viewHandle {
 }
 
 func (n *viewNode) closed(h *viewHandle) {
-	h.stopEvents()
+	h.events.stop()
 	n.m.openViews.remove(h)
 	if h.opened != nil {
 		n.m.lastOpened.CompareAndDelete(h.opened.thread, h.opened)
@@ -195,7 +195,7 @@ type viewHandle struct {
 	n *viewNode
 	// opener is a thread of process.
 	opener, process caller.ID
-	stopEvents      func()
+	events          viewEvents
 	end             viewEnd
 	// opened is its entry in Mount.lastOpened, or nil.
 	opened  *openedText
@@ -225,6 +225,9 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 	if len(text) == 0 && h.isJump(kernel.Of(ctx), off) && h.n.comesFromEstimate(kernel.Thread(ctx), off) {
 		release(buf)
 		return nil, h.n.m.errno("read view", h.n.name, textfile.ErrEstimated)
+	}
+	if len(text) == 0 && !h.isPassed() { // a follower may have used up the event for the records after this end
+		h.events.repeat()
 	}
 	h.endRead(off, len(text))
 	h.n.m.traffic.countText(h.n.p, text)

@@ -41,10 +41,18 @@ func (g GrowingFile) Unwatch() {
 func (g GrowingFile) Grown() {
 	g.fs.Nodes.mu.Lock()
 	defer g.fs.Nodes.mu.Unlock()
+	g.file.growths++
 	g.file.isDue = true
 	for _, n := range g.file.nodes {
 		n.isDue = true
 	}
+}
+
+// Growths returns how often Grown was called.
+func (g GrowingFile) Growths() int64 {
+	g.fs.Nodes.mu.Lock()
+	defer g.fs.Nodes.mu.Unlock()
+	return g.file.growths
 }
 
 // IsDue reports whether Notify has anything to do.

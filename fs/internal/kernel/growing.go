@@ -44,6 +44,8 @@ type growingFile struct {
 	nodes []*growingNode
 	// watches counts the calls of FS.Watch that haven't ended.
 	watches int
+	// growths counts the calls of GrowingFile.Grown.
+	growths int64
 	// isDue is set while the directory lacks an event.
 	isDue bool
 	// called is closed when the child's last call for an event has ended. It may be nil.

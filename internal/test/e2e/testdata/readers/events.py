@@ -86,6 +86,17 @@ def check_coalesced() -> None:
             text += file.read()
 
 
+def check_first_end() -> None:
+    """The first read ends where the log did at the open, so another event follows for the records after that."""
+    watch = Watch("mnt/t-0")
+    with open("mnt/t-0/values", "rb", buffering=0) as file:
+        write("t", b"after the open\n")
+        text = b""
+        while not text.endswith(b"after the open\n"):
+            watch.expect("values")
+            text += file.read()
+
+
 def check_sizes() -> None:
     """An event doesn't make the kernel miss the size that lseek(2) asks for."""
     with open("mnt/t-0/values", "rb", buffering=0) as file, open(f"{IN}/t-0/write", "ab", buffering=0) as writer:
@@ -157,6 +168,7 @@ if KIND != "store":  # a store measures by itself
 
 check_quiet()
 check_coalesced()
+check_first_end()
 check_sizes()
 check_child_again()
 if KIND == "cluster":
