@@ -152,10 +152,9 @@ bench:
 	for shape in BROKERS=3 HOT_PERCENT=95; do \
 		env ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror produce restore' $$shape internal/test/bench/wide.sh || exit; \
 	done
-	for shape in FILL=klogfs CODEC=zstd PARTITIONS=1000 PARTITIONS=10000; do \
+	for shape in CODEC=zstd PARTITIONS=1000 PARTITIONS=10000; do \
 		env ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='cat topic mirror files' $$shape internal/test/bench/wide.sh || exit; \
 	done
-	ROUNDS=$(ROUNDS) TRIPS=20ms ROWS='produce restore' PARTITIONS=1000 internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/peers.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/cluster.sh
 	NETWORK=packets internal/test/bench/cluster.sh

@@ -160,6 +160,9 @@ dated() {
 # as_json turns such lines into those of write.jsonl.
 as_json() { awk -F '\t' '{ printf "{\"timestamp\":%s,\"key\":%s,\"value\":%s}\n", $1, $2 == "" ? "null" : "\"" $2 "\"", $3 }'; }
 
+# in_large_writes copies its input. Each of awk's small writes to a mount would become batches of its own.
+in_large_writes() { dd bs=1M iflag=fullblock status=none; }
+
 # fill_topic TOPIC CODEC [keyed] writes the input to a topic of the broker. Each record has its own time.
 fill_topic() { dated "${3:-}" | client "$1" fill "$2"; }
 

@@ -44,7 +44,7 @@ prepare
 mount_source "kafka://$addr"
 mkdir "$mnt"/topics/{_schemas,payments,shipments,reviews,plain}
 cat "$samples/_schemas.jsonl" >"$mnt/_schemas-0/write.jsonl"
-dated | as_json >"$mnt/plain-0/write.jsonl"
+dated | as_json | in_large_writes >"$mnt/plain-0/write.jsonl"
 for t in payments shipments reviews; do repeat "$samples/$t.jsonl" >"$mnt/$t-0/write.jsonl"; done
 
 echo '| values | text | `decoded.jsonl` | peer | ratio | `records.jsonl` | first `ls -l` | `klogfs cat` | `decoded.jsonl` of the cluster |'

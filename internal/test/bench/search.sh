@@ -20,7 +20,7 @@ fill() {
 	broker_topics --create --topic "$topic" --partitions "$2"
 	local keyed=keyed
 	[ "$2" != 1 ] || keyed=''
-	dated "$keyed" | as_json >"$mnt/topics/$topic/write.jsonl"
+	dated "$keyed" | as_json | in_large_writes >"$mnt/topics/$topic/write.jsonl"
 	fill_topic "$topic" "$1" "$keyed"
 }
 
@@ -111,7 +111,7 @@ fill_many() {
 	floor_pid=$!
 	wait_mounted "$floor" "$floor_pid" "$store.log"
 	"$klogfs" topic create --mount "$floor" --topic many --partitions "$1" >/dev/null
-	input=$store.lines dated keyed | as_json >"$floor/topics/many/write.jsonl"
+	input=$store.lines dated keyed | as_json | in_large_writes >"$floor/topics/many/write.jsonl"
 	"$klogfs" umount "$floor"
 	wait "$floor_pid"
 	floor_pid=''
