@@ -45,6 +45,8 @@ func (rs *Records) appendShortValues(dst []byte) []byte {
 		dst[len(dst)-1] = '\n'
 		at, last = end, delta
 	}
-	rs.at, rs.last, rs.seen = at, int32(last), seen
+	rs.at = at
+	rs.last = int32(last)
+	rs.seen = seen
 	return dst
 }

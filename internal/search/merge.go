@@ -145,7 +145,9 @@ func freeJobs(heads []head) {
 // begin makes a job the current one. It is nil after the last.
 func (h *head) begin(j *job) {
 	if h.job = j; j != nil {
-		h.runs, h.text, h.printed = j.runs, j.text, 0
+		h.runs = j.runs
+		h.text = j.text
+		h.printed = 0
 		if h.s.opts.Tail == nil || !h.s.isFirstRound { // takeTail has counted them
 			h.s.failures.add(j.failures)
 		}
@@ -207,7 +209,9 @@ func (h *head) nextJob(ctx context.Context) {
 // endLines is called when all lines of the job are printed.
 func (h *head) endLines() error {
 	h.reportNotes()
-	h.s.at.next, h.runs, h.text = h.job.next, nil, nil
+	h.s.at.next = h.job.next
+	h.runs = nil
+	h.text = nil
 	h.job.free()
 	if h.s.opts.Limit > 0 { // the output may end before the next record of this partition
 		return nil

@@ -54,7 +54,9 @@ func (s *sorter) sort(rankBits int) []uint64 {
 		sortByDigit(sorted, keys, counts, uint(indexBits+pass*digitBits))
 		keys, sorted = sorted, keys
 	}
-	s.keys, s.spare, s.counts = keys, sorted, counts
+	s.keys = keys
+	s.spare = sorted
+	s.counts = counts
 	return keys
 }
 

@@ -68,7 +68,7 @@ func TestManyStretches(t *testing.T) {
 	}
 }
 
-// announcements is a search.Tracker that keeps what it is told of each line.
+// announcements is a search.Tracker that records the partition, offset and size of each line.
 type announcements []string
 
 func (*announcements) Start(context.Context, map[naming.TopicPartition]int64) error { return nil }

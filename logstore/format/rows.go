@@ -287,7 +287,9 @@ func newRowCounter() *rowCounter { return rowCounters.Get().(*rowCounter) }
 func (c *rowCounter) finish() int64 {
 	c.flush()
 	size := c.size
-	c.size, c.kept, c.batchFacts = 0, nil, batchFacts{}
+	c.size = 0
+	c.kept = nil
+	c.batchFacts = batchFacts{}
 	rowCounters.Put(c)
 	return size
 }

@@ -51,7 +51,8 @@ func (s *Store) surveyUnlessEmpty(ctx context.Context, l *leaderLogs) {
 	}
 	defer func() { s.wasEmpty.Store(areEmpty()) }()
 	if s.wasEmpty.Load() && areEmpty() {
-		if s.updateEnds(ctx, l); areEmpty() {
+		s.updateEnds(ctx, l)
+		if areEmpty() {
 			return
 		}
 	}
