@@ -178,24 +178,20 @@ func TestIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	fixture.MkdirAll(t, filepath.Join(second.Dir, "lost+found"))
-	log := &fixture.Buffer{}
-	s, err := logstore.Open([]string{first.Dir, second.Dir}, logstore.Options{ReadOnly: true, Log: log.Logger()})
+	s, err := logstore.Open([]string{first.Dir, second.Dir}, logstore.Options{ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer teststore.Close(t, s)
 	want := []logstore.Ignored{
 		{first.Dir, "link-0", "not a directory, and links are not followed"},
+		{first.Dir, "p-0", "another directory has a replica that is at least as new"},
 		{second.Dir, "lost+found", "not a topic-partition"},
-		{second.Dir, "p-0", "the same partition is shown from " + first.Dir},
 	}
 	if diff := cmp.Diff(want, s.Ignored()); diff != "" {
 		t.Error(diff)
 	}
-	if !strings.Contains(log.String(), "WARN") {
-		t.Errorf("no warning about the duplicate partition:\n%s", log.String())
-	}
-	if end := teststore.Partition(t, s, "p-0").EndOffset(); end != 10 {
+	if end := teststore.Partition(t, s, "p-0").EndOffset(); end != 20 { // the first broker was down
 		t.Errorf("the partition ends at %d", end)
 	}
 

@@ -105,6 +105,10 @@ func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp naming.TopicParti
 		s.ignore(d, info.Name, slog.LevelInfo, "not a directory, and links are not followed")
 		return tp, false
 	}
+	if inode, isOutdated := s.outdated[filepath.Join(d.Path, info.Name)]; isOutdated && inode == info.Inode {
+		s.ignore(d, info.Name, slog.LevelDebug, "another directory has a replica that is at least as new")
+		return tp, false
+	}
 	record, known := s.catalog.record(tp.Topic)
 	if record.IsDeleting(tp.Partition) {
 		record.DeletingDirs = append(record.DeletingDirs, filepath.Join(d.Path, info.Name))

@@ -19,6 +19,9 @@ import (
 
 // load finds the partitions in the log directories and opens them.
 func (s *Store) load() error {
+	if err := s.chooseReplicas(); err != nil {
+		return err
+	}
 	for _, d := range s.dirs {
 		entries, err := s.list(d)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/txn"
 )
 
 // Medium is the disk of a backup. A directory may change at any time. A bucket shows one state, until it is renewed.
@@ -62,8 +63,14 @@ func (m Medium) Renew(ctx context.Context) error {
 // OpenStore opens log directories without changing them. topics selects the topics, and nil means all. Of several
 // brokers' disks, the store shows the best replica of each partition.
 func (m Medium) OpenStore(dirs []string, topics func(name string) bool) (*logstore.Store, error) {
-	store, _, err := m.OpenBest(dirs, topics)
-	return store, err
+	return logstore.Open(dirs, logstore.Options{
+		Disk:      m.Disk(),
+		ReadOnly:  true,
+		MustExist: true,
+		ByHand:    true,
+		Topics:    topics,
+		Isolation: txn.ReadUncommitted,
+	})
 }
 
 func (m Medium) has(path string) bool {

@@ -205,12 +205,11 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *input, err
 	b := &input{medium: opts.Medium, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic()}
 	b.moving = opts.moving
 	incomplete := b.medium.RequireComplete(opts.Backup, opts.selects) // before the logs are read
-	var warnings []string
-	b.store, warnings, err = b.medium.OpenBest(opts.Backup, nil)
+	b.store, err = b.medium.OpenStore(opts.Backup, nil)
 	if err != nil {
 		return nil, err
 	}
-	for _, warning := range slices.Concat(warnings, b.store.AdoptionWarnings()) {
+	for _, warning := range b.store.AdoptionWarnings() {
 		b.warn(warning)
 	}
 	b.inUse, _ = b.medium.InUse(b.store.LogDirs()) // in doubt, the logs are read as if they changed
