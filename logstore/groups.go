@@ -11,7 +11,7 @@ import (
 
 func newGroups(s *Store) *groups.Groups {
 	return groups.New(groups.Env{
-		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.ensureTopic, CheckMissing: s.checkMissingCommits,
+		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.ensureTopic, CheckMissing: s.checkMissingCommits, AcceptLoss: s.opts.AcceptLoss,
 		Writable: func() bool { return s.Writable() && s.mirror == nil }, // only the cluster changes the commits in a mirror
 		Partition: func(tp naming.TopicPartition) (*partition.Log, error) {
 			p, err := s.Partition(tp)
@@ -53,7 +53,7 @@ func (s *Store) AwaitGroups(ctx context.Context) error { return s.groups.Await(c
 func (s *Store) Groups() ([]string, error) { return s.groups.List() }
 
 // Group returns the offsets that a consumer group has committed. It returns ErrUnknownGroup if there
-// are none, and groups.ErrMissingCommits if they may be on another disk.
+// are none, and groups.ErrMissingCommits if they may be on another disk, or in a damaged batch.
 func (s *Store) Group(name string) (map[naming.TopicPartition]groups.Committed, error) {
 	return s.groups.Get(name)
 }

@@ -41,9 +41,6 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 	}
 	name := c.String("group")
 	offsets, err := source.CommittedOffsets(c.Context, s, name)
-	if err := checkCommitsAreIntact(c, s, name); err != nil {
-		return err
-	}
 	switch isNew := errors.Is(err, groups.ErrUnknownGroup); {
 	case isNew && !commits(c):
 		return unknownGroup(c, s, name)
@@ -57,19 +54,6 @@ func startAtGroup(c *cli.Context, s source.Source, opts *search.Options) error {
 		opts.Topics = opts.Group.Topics()
 	}
 	return nil
-}
-
-// checkCommitsAreIntact must be called after the commits were read, which finds the damage.
-func checkCommitsAreIntact(c *cli.Context, s source.Source, group string) error {
-	keeper, ok := s.(source.Keeper)
-	if !ok || len(s.Info().LogDirs) == 0 || c.Bool("accept-loss") {
-		return nil
-	}
-	logs, err := keeper.LogSizes(func(topic string) bool { return topic == naming.GroupsTopic })
-	if err != nil {
-		return fmt.Errorf("look for damage in %s: %w", naming.GroupsTopic, err)
-	}
-	return source.CheckCommits(logs, group, isBrokerDisk(s))
 }
 
 func unknownGroup(c *cli.Context, s source.Source, name string) error {

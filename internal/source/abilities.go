@@ -63,8 +63,6 @@ type Abilities struct {
 	Narrow func(has func(topic string) bool)
 	// Gaps returns the content of tree.GapsFile.
 	Gaps func(ctx context.Context) (tree.Gaps, error)
-	// CheckCommits is like the function with this name, for the store's own logs.
-	CheckCommits func(ctx context.Context, group string) error
 }
 
 // A KnownEnd changes when a log gets new records.

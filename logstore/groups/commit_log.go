@@ -36,6 +36,8 @@ type commitLog struct {
 	open map[int64]*openTransaction
 	// shareGroups has the keys of the records that describe each share group.
 	shareGroups map[string]map[string]bool
+	// isDamaged is set if a batch couldn't be read.
+	isDamaged bool
 	// used is this log's part of the room.
 	used usage
 	room *room
@@ -76,6 +78,7 @@ func (g *Groups) read(p *partition.Log) error {
 	}
 	c := partition.Cursor{Log: p, Offset: l.next, End: end, Committed: true, Open: open}
 	c.Pending = func(producer int64, r *batch.Record) { l.addPending(producer, open[producer], r) }
+	c.Damaged = func(error) { l.isDamaged = true }
 	defer c.Close()
 	for c.Next(l.apply) {
 	}

@@ -30,6 +30,8 @@ type Env struct {
 	Partitions func(topic string) []*partition.Log
 	// CheckMissing, unless it is nil, returns ErrMissingCommits if a group's partition of __consumer_offsets is missing.
 	CheckMissing func(group string) error
+	// AcceptLoss lets Get return the commits that are left after damage.
+	AcceptLoss bool
 	// CreateTopic creates a topic with a configuration.
 	CreateTopic func(name string, partitions int32, config map[string]string) error
 }
@@ -125,9 +127,13 @@ func (g *Groups) Offsets() (map[string]map[naming.TopicPartition]int64, error) {
 }
 
 // Get returns the offsets that a group has committed. It returns ErrUnknownGroup if there are none. For a share
-// group, the error also is ErrShareGroup. It returns ErrMissingCommits if the offsets may be on another disk.
+// group, the error also is ErrShareGroup. It returns ErrMissingCommits if the offsets may be on another disk, or in a
+// damaged batch.
 func (g *Groups) Get(group string) (map[naming.TopicPartition]Committed, error) {
 	all, err := g.get(group, 0, true)
+	if damage := g.checkIntact(group); damage != nil {
+		return nil, damage
+	}
 	hasNone := errors.Is(err, ErrUnknownGroup) && !errors.Is(err, ErrShareGroup)
 	if hasNone && g.env.CheckMissing != nil {
 		return nil, cmp.Or(g.env.CheckMissing(group), err)

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/naming"
+	"klogfs/logstore/partition"
 )
 
 // defaultPartitions is Kafka's default of offsets.topic.num.partitions.
@@ -26,6 +27,26 @@ func CheckMissing(group string, missing []int32, partitions int32, isExact bool)
 		if number >= partitions || slices.Contains(missing, number) {
 			return fmt.Errorf("%w, because the log directories lack %s-%d: try the other brokers' disks as well, "+
 				"or give --accept-loss to treat the group as new", ErrMissingCommits, naming.GroupsTopic, number)
+		}
+	}
+	return nil
+}
+
+// checkIntact returns ErrMissingCommits if reading has passed a damaged batch that may have a newer commit of a group.
+func (g *Groups) checkIntact(group string) error {
+	if g.env.AcceptLoss {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	logs := g.logsOf(group)
+	if own := slices.IndexFunc(logs, func(p *partition.Log) bool { return g.logs[p].find(group) != nil }); own >= 0 {
+		logs = logs[own : own+1] // all commits of a group are in one partition
+	}
+	for _, p := range logs {
+		if l := g.logs[p]; l != nil && l.isDamaged {
+			return fmt.Errorf("group %.200q: %w, because %s is damaged: open the log directories with --accept-loss to use the commits "+
+				"that are left, or run klogfs recover --discard-corrupt on a store", group, ErrMissingCommits, p.Name())
 		}
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
 	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
@@ -38,18 +37,6 @@ func (s *Store) narrowStatus(st *tree.Status) {
 	// The store's own passes cover all topics, and their errors name them.
 	st.Retention = s.askedRetention.Load()
 	st.Compaction = s.askedCompaction.Load()
-}
-
-// checkCommits implements source.Abilities.CheckCommits.
-func (s *Store) checkCommits(ctx context.Context, group string) error {
-	if s.AcceptsLoss() {
-		return nil
-	}
-	h, err := s.holding(ctx, naming.GroupsTopic)
-	if err != nil {
-		return err
-	}
-	return source.CheckCommits(logSizes(h.Present), group, !s.Writable() && !s.IsMirror())
 }
 
 // gaps implements source.Abilities.Gaps.

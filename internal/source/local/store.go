@@ -84,7 +84,7 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 		Describe: s.describe, Metrics: s.collect,
 		RoomForConfig: store.RoomForConfig, Raw: store, AfterTopicChange: store.AfterTopicChange,
 		RunPass: s.RunPass, MeasureSizes: s.MeasureSizes,
-		Monitor: s.Monitor, Narrow: s.narrow, Gaps: s.gaps, CheckCommits: s.checkCommits,
+		Monitor: s.Monitor, Narrow: s.narrow, Gaps: s.gaps,
 		KnownEnd: knownEnd, PollEnds: s.pollEnds,
 		WholeTopics: &source.WholeTopics{
 			Bounds: s.topicBounds, NewReader: newReader, Offsets: offsetsOf, Unmeasured: unmeasured, Size: textSize, TextPerByte: textPerByte,

@@ -54,6 +54,9 @@ func (m *Mount) Group(_ context.Context, group string) (map[naming.TopicPartitio
 	if errors.Is(err, syscall.ENOTSUP) {
 		return nil, fmt.Errorf("%q: %w: %w: for a share group, use kafka-share-groups.sh", group, groups.ErrUnknownGroup, groups.ErrNotConsumerGroup)
 	}
+	if errors.Is(err, syscall.EIO) {
+		return nil, m.withReason(err, group)
+	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}

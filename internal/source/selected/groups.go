@@ -54,11 +54,6 @@ func (s *Store) Group(ctx context.Context, name string) (map[naming.TopicPartiti
 	if err != nil && !errors.Is(err, groups.ErrUnknownGroup) {
 		return nil, err
 	}
-	if check := s.all.Abilities().CheckCommits; check != nil { // a command can't see the topic with the commits
-		if err := check(ctx, name); err != nil {
-			return nil, err
-		}
-	}
 	shown := onlyShown(s, all)
 	if len(shown) == 0 && !errors.Is(err, groups.ErrNotConsumerGroup) {
 		return nil, fmt.Errorf("%q: %w", name, groups.ErrUnknownGroup)
