@@ -150,6 +150,19 @@ func (h *Header) TimestampType() TimestampType {
 // NextOffset returns the offset after the batch.
 func (h *Header) NextOffset() int64 { return h.LastOffset() + 1 }
 
+// GapEnd returns the offset after the last one that may lack its record, in the batch or between an expected offset and the batch.
+// It returns 0 if all records are there, and for formats 0 and 1.
+func (h *Header) GapEnd(expected int64) int64 {
+	switch {
+	case h.Magic != Magic:
+	case int64(h.Count) < h.NextOffset()-h.BaseOffset:
+		return h.NextOffset()
+	case h.BaseOffset > expected:
+		return h.BaseOffset
+	}
+	return 0
+}
+
 // Timestamp returns the timestamp of a record with a timestamp delta.
 func (h *Header) Timestamp(delta int64) int64 {
 	if h.Attributes&logAppendTimeBit != 0 {

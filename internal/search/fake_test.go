@@ -41,6 +41,8 @@ type fakeLog struct {
 	truncation *partition.Truncation
 	// odd makes parts end anywhere, also within a batch or a gap.
 	odd bool
+	// hasMarkers is set if the offsets without a record belong to transactions.
+	hasMarkers bool
 	// err is that of the Partition, and lookupErr that of LogStartOffset.
 	err, lookupErr error
 	// Reading the batch at the offset failAt fails with readErr in Read, or with batchErr in Batches.
@@ -122,6 +124,12 @@ func (l *fakeLog) Read(_ context.Context, only view.Selection, size int) (source
 		first = max(first-rng.IntN(2), 0)
 	}
 	l.src.bytes.Add(part.Bytes)
+	hasGap, expected := false, max(only.From, l.start)
+	for _, b := range l.batches[first:last] {
+		hasGap = hasGap || !l.hasMarkers && header(b).GapEnd(expected) > expected
+		expected = max(expected, header(b).NextOffset())
+	}
+	part.HasGap = func() bool { return hasGap }
 	part.Batches = func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
 		return func(yield func(*batch.Records, error) bool) {
 			for _, b := range l.batches[first:last] {

@@ -46,6 +46,8 @@ type job struct {
 	// partition ends at end, and isLast is set.
 	newest int64
 	isLast bool
+	// hasGap is set if the cleaner has removed some of its records.
+	hasGap bool
 	// notes says what was skipped. err ends the partition after the lines.
 	notes []error
 	err   error
@@ -66,9 +68,8 @@ type job struct {
 
 	// The job of a walk has these in place of lines.
 	stepResult
-	keys             []keyRecord
-	keyless, visited int64
-	hasTransactions  bool
+	keys    []keyRecord
+	keyless int64
 }
 
 // A run is one or more records that are printed without others between them, because none is later than the first.
@@ -103,7 +104,7 @@ func (j *job) read(ctx context.Context, size int64) source.Part {
 	}
 	if err != nil || part.Next <= j.only.From {
 		j.only.To, j.end, j.err = j.only.From, j.only.From, err
-		return source.Part{Batches: noBatches}
+		return source.Part{Batches: noBatches, HasGap: func() bool { return false }}
 	}
 	j.only.To = min(part.Next, j.only.To)
 	if last := min(part.LogStart, j.only.To) - 1; last >= j.only.From {
@@ -124,6 +125,9 @@ func (j *job) scan(ctx context.Context, part source.Part) {
 		j.scanLatest(ctx, part)
 	} else {
 		j.eachBatch(ctx, part, (*job).scanBatch)
+	}
+	if j.hasGap {
+		j.s.metGap.Store(true)
 	}
 	j.runs = shrinkRuns(j.runs)
 	j.s.memory.textPerKiB.Store(int64(len(j.text)) << 10 / max(part.Bytes, 1))
@@ -157,6 +161,7 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 			break
 		}
 	}
+	j.hasGap = len(j.notes) == 0 && part.HasGap() // skipped damage leaves gaps, too
 	if j.err == nil && !j.stopped {
 		j.next = j.only.To
 	}

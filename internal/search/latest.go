@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/dchest/siphash"
@@ -30,11 +29,9 @@ type keyWalk struct {
 	secret [2]uint64
 	// partitions is how many the topic has.
 	partitions int
-	// next is the offset up to which it has read. hasGap is set if some offsets of its last run had no record.
+	// next is the offset up to which it has read. hasGap is set if its last run has met a gap of the cleaner.
 	next   int64
 	hasGap bool
-	// hasTransactions is set if it has read records of a transaction.
-	hasTransactions bool
 	// isAtHorizon is set if it has come to a record at which the partition ends.
 	isAtHorizon bool
 	// keyless counts the selected records without a key.
@@ -153,17 +150,15 @@ func (k *keySearch) newWalks() []keyWalk {
 	return walks
 }
 
-// walkAll reads the keys. At a gap, the cleaner may just have removed the only record of a key in favor of one after the end. So the
-// walks then go on to the new ends, for as long as they gain on the producers.
+// walkAll reads the keys, and those that arrive during a race with the cleaner.
 func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTable) error {
-	before, isLast := int64(math.MaxInt64), false
-	for {
+	for race := newCleanerRace(); ; {
 		err := k.walkOnce(ctx, walks, table)
 		if err != nil || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
 			return err
 		}
-		if isLast {
-			k.failOutrun(walks)
+		if race.isLost {
+			failOutrun(walks)
 			return nil
 		}
 		ends, err := k.newEnds(ctx)
@@ -177,21 +172,16 @@ func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTabl
 				w.End = ends[i]
 			}
 		}
-		isLast = added > before/2
-		before = added
+		race.begin(added)
 	}
 }
 
-// failOutrun fails the walks that have found the cleaner's gaps even among the newest records. Transactions, a limit of time and
-// skipped records leave gaps, too, so with those a gap proves nothing.
-func (k *keySearch) failOutrun(walks []keyWalk) {
-	if k.opts.Until != math.MaxInt64 || slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasTransactions }) {
-		return
-	}
+// failOutrun fails the walks that have found the cleaner's gaps even among the newest records.
+func failOutrun(walks []keyWalk) {
 	for i := range walks {
 		w := &walks[i]
-		if w.hasGap && w.err == nil && len(w.notes) == 0 {
-			w.err = fmt.Errorf("%s is compacted faster than it is read, so keys may be missing: %w", w.TopicPartition, ErrCompacted)
+		if w.hasGap && w.err == nil {
+			w.err = outrunError(w.String())
 		}
 	}
 }
@@ -244,8 +234,7 @@ func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal er
 			w.notes = append(w.notes, j.notes...)
 			w.err = j.err
 			w.keyless += j.keyless
-			w.hasGap = w.hasGap || j.visited < j.only.To-j.only.From
-			w.hasTransactions = w.hasTransactions || j.hasTransactions
+			w.hasGap = w.hasGap || j.hasGap
 			w.isAtHorizon = j.isLast
 			return fatal == nil && j.err == nil && !j.isLast
 		})
@@ -262,12 +251,8 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
 		j.findHorizon(recs)
 	}
-	j.hasTransactions = j.hasTransactions || recs.Header.Attributes.Transactional()
 	j.keys = slices.Grow(j.keys, min(max(int(recs.Header.Count), 0), 1<<16)) // a damaged header may have any count
 	for r := new(batch.Record); recs.Next(r); {
-		if r.Offset >= j.only.From && r.Offset < j.only.To {
-			j.visited++
-		}
 		switch {
 		case !j.only.Includes(r):
 		case r.Key != nil && j.s.excludesKey(r):

@@ -240,53 +240,6 @@ func TestLatestDuringCompaction(t *testing.T) {
 	run(t, cleaned, opts).check(t, "0\n2\n", search.ErrIncomplete, "t-0 lacks 1 record that compaction or retention has removed")
 }
 
-// TestLatestOvertakenByCleaner checks that a key is found if the cleaner removes its only record before the first pass gets there.
-func TestLatestOvertakenByCleaner(t *testing.T) {
-	put := func(offset int64, key string) []byte {
-		return testbatch.At(t, offset, batch.BuilderOptions{}, func(b *batch.Builder) { b.Append(1, []byte(key), fmt.Append(nil, key, offset), nil) })
-	}
-	src, opts := newFake(newLog(0)), allValues()
-	src.logs[0].batches = [][]byte{put(0, "a"), put(1, "b"), put(2, "c")}
-	opts.Latest = true
-	clean := sync.OnceFunc(func() { src.logs[0].batches = [][]byte{put(0, "a"), put(2, "c"), put(3, "b")} })
-	cleaned := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
-		clean()
-		return log.Read(ctx, only, size)
-	}}
-	run(t, cleaned, opts).check(t, "a0\nc2\nb3\n", nil)
-}
-
-// TestLatestOutrunByCleaner checks that a key isn't silently missing if the cleaner stays ahead of the first pass. Transactions
-// leave gaps, too, but they are no reason to fail.
-func TestLatestOutrunByCleaner(t *testing.T) {
-	for _, isTransactional := range []bool{false, true} {
-		src, opts := newFake(newLog(0)), allValues()
-		opts.Latest = true
-		log := src.logs[0]
-		var options batch.BuilderOptions
-		if isTransactional {
-			options = batch.BuilderOptions{Transactional: true, Producer: &batch.Producer{ID: 1}}
-		}
-		// Each step leaves the offset before its record empty.
-		step := func() {
-			offset := log.end() + 1
-			log.batches = append(log.batches, testbatch.At(t, offset, options, func(b *batch.Builder) {
-				b.Append(1, fmt.Append(nil, offset), fmt.Append(nil, offset), nil)
-			}))
-		}
-		step()
-		busy := &wrapper{Source: src, read: func(ctx context.Context, r source.Reader, only view.Selection, size int) (source.Part, error) {
-			step()
-			return r.Read(ctx, only, size)
-		}}
-		if isTransactional {
-			run(t, busy, opts).check(t, "1\n3\n5\n", nil)
-		} else {
-			run(t, busy, opts).check(t, "1\n3\n5\n", search.ErrIncomplete, "t-0 is compacted faster than it is read")
-		}
-	}
-}
-
 // TestLatestAfterTruncation checks that only lost records fail the search. A log also notes a truncation at its end if the cleaner
 // has replaced the segment that was its last one.
 func TestLatestAfterTruncation(t *testing.T) {

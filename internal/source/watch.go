@@ -94,6 +94,9 @@ type Part struct {
 	// It may be used only once, and the records are valid only within the loop. It ends with partition.ErrEndFell at an
 	// open transaction below State.End. Then the records of later parts wait, too.
 	Batches func(d *batch.Decoding) iter.Seq2[*batch.Records, error]
+	// HasGap reports, after the loop over Batches, whether the cleaner has removed records from the part's first offset on. Markers
+	// and aborted records leave no such gap, but damage may.
+	HasGap func() bool
 }
 
 // AwaitLogs returns the logs of a Watcher when all are available, or after a timeout.

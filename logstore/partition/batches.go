@@ -45,12 +45,15 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 	return func(yield func(*batch.Records, error) bool) {
 		d := batch.NewDecodingFor(ctx)
 		defer d.Release()
-		p.DecodeBatches(d, from, to, false, skip)(yield)
+		p.DecodeBatches(d, from, to, false, skip, new(bool))(yield)
 	}
 }
 
-// DecodeBatches is like Batches, but decodes with d. stable is as for EndFor.
-func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, stable bool, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
+// DecodeBatches is like Batches, but decodes with d. stable is as for EndFor. At its end, the loop sets hasGap if the log no longer
+// has some of the offsets after its start.
+func (p *Log) DecodeBatches(
+	d *batch.Decoding, from, to int64, stable bool, skip func(*batch.Header) bool, hasGap *bool,
+) iter.Seq2[*batch.Records, error] {
 	return func(yield func(*batch.Records, error) bool) {
 		var damage []error
 		c := p.NewCursor(from, to)
@@ -62,6 +65,7 @@ func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, stable bool, skip
 			}
 		}
 		defer c.Close()
+		defer func() { *hasGap = c.hasGap }()
 		for more := true; more; damage = damage[:0] {
 			expected := c.Offset
 			if more = c.nextBatch(); more && damageIsBelow(c.w, expected) {

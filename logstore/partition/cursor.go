@@ -33,6 +33,8 @@ type Cursor struct {
 	// Err is the error that stopped the cursor before End.
 	Err error
 
+	// hasGap is set once the cursor has passed offsets that the log no longer has.
+	hasGap bool
 	// isolated is set by NewCursor. stable is as for EndFor.
 	isolated, stable bool
 	// passedBelow, if not nil, is called for each batch that seems to be below Offset.
@@ -76,6 +78,9 @@ func (c *Cursor) nextBatch() bool {
 			continue
 		}
 		h := &c.w.Header
+		if c.w.Err == nil && h.GapEnd(c.Offset) > c.Offset {
+			c.hasGap = true
+		}
 		switch {
 		case c.w.Err != nil:
 			c.reportDamage(c.w.Err)
@@ -244,6 +249,7 @@ func (c *Cursor) closeSegment() {
 		if missing := c.Log.Missing(c.w); missing != nil {
 			c.reportDamage(missing)
 		}
+		c.hasGap = c.hasGap || c.Offset < min(next, c.End)
 		c.Offset = max(c.Offset, min(next, c.End))
 	}
 	c.Close()

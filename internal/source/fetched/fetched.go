@@ -166,5 +166,6 @@ func (l *fetchedLog) Read(ctx context.Context, only view.Selection, size int) (s
 			}
 		}
 	}
-	return source.Part{Next: header.Next, LogStart: header.LogStart, Bytes: header.Size, Batches: decode}, nil
+	hasGap := func() bool { return header.GapEnd > only.From }
+	return source.Part{Next: header.Next, LogStart: header.LogStart, Bytes: header.Size, Batches: decode, HasGap: hasGap}, nil
 }

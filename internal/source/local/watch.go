@@ -213,10 +213,11 @@ func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error)
 // Read implements source.Reader. It only looks at the indexes, so all cores can read one log.
 func (l dirLog) Read(_ context.Context, only view.Selection, size int) (source.Part, error) {
 	span, err := l.log.SpanFrom(only.From, only.Since, int64(max(size, 1)))
+	var hasGap bool
 	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
-		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.IsStable, only.ExcludesBatch)
+		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.IsStable, only.ExcludesBatch, &hasGap)
 	}
-	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}, err
+	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches, HasGap: func() bool { return hasGap }}, err
 }
 
 // OpenTransactions implements source.Reader.

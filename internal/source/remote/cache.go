@@ -45,6 +45,7 @@ type piece struct {
 	from, next int64
 	pos, size  int64
 	fetched    time.Time
+	gapEnd     int64
 }
 
 func newRing(dir string, limit int64) (*ring, error) {
@@ -91,7 +92,7 @@ func (r *ring) put(s *cachedLog, version int, c extent) error {
 	}
 	r.writing.Lock()
 	defer r.writing.Unlock()
-	p := &piece{log: s, from: c.from, next: c.next, pos: r.reserve(max(size, leastRoom)), size: size, fetched: c.fetched}
+	p := &piece{log: s, from: c.from, next: c.next, pos: r.reserve(max(size, leastRoom)), size: size, fetched: c.fetched, gapEnd: c.gapEnd}
 	if _, err := r.file.WriteAt(c.batches, p.pos%r.limit); err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ func (r *ring) find(s *cachedLog, offset int64) *piece {
 // get reads a piece. It returns false if that was overwritten, or can't be read.
 func (r *ring) get(p *piece) (extent, bool) {
 	batches := recycle.Get(int(p.size))
-	c := extent{from: p.from, next: p.next, batches: batches, size: p.size, fetched: p.fetched}
+	c := extent{from: p.from, next: p.next, batches: batches, size: p.size, fetched: p.fetched, gapEnd: p.gapEnd}
 	c.lease = newLease(func() { recycle.Put(batches) })
 	_, err := r.file.ReadAt(c.batches, p.pos%r.limit)
 	r.mu.Lock()

@@ -27,8 +27,8 @@ type extent struct {
 	abortedEnd int64
 	// toldEnds is set if its fetch has told all that Bounds would.
 	toldEnds bool
-	// hasGap is set if some offsets of its fetch have no record.
-	hasGap bool
+	// gapEnd is the offset after the last one of its fetch that may have no record, or 0.
+	gapEnd int64
 	// lease is for the memory of batches. All parts of an extent have the same.
 	lease *lease
 }
@@ -61,9 +61,7 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, last batch.Header, er
 		default:
 			c.batches = append(c.batches, rest[:h.Size()]...)
 		}
-		if h.Magic == batch.Magic && (h.BaseOffset > c.next || int64(h.Count) < h.NextOffset()-h.BaseOffset) {
-			c.hasGap = true
-		}
+		c.gapEnd = max(c.gapEnd, h.GapEnd(c.next))
 		if c.size == 0 && h.Magic == batch.Magic {
 			c.from = min(c.from, h.BaseOffset)
 		}
@@ -100,7 +98,7 @@ func (c extent) pieces() []extent {
 
 // cut splits the extent after the batch with which it reaches a size. The rest may have no offsets.
 func (c extent) cut(size int) (first, rest extent) {
-	first, rest = c, extent{from: c.next, next: c.next, fetched: c.fetched}
+	first, rest = c, extent{from: c.next, next: c.next, fetched: c.fetched, gapEnd: c.gapEnd}
 	n := 0
 	for h, b := range batch.All(c.batches) {
 		if n += len(b); n >= size && n < len(c.batches) && h.NextOffset() > c.from && h.NextOffset() < c.next {

@@ -138,9 +138,9 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 			return extent{}, err
 		}
 		c.next = f.End
-		c.hasGap = true
+		c.gapEnd = f.End
 	}
-	if c.hasGap {
+	if c.gapEnd > 0 {
 		p.gaps.Add(1)
 	}
 	current := p.update(r, func(l *logState) {

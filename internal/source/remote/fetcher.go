@@ -171,5 +171,6 @@ func (p *Partition) fetchHeader(c extent) tree.FetchHeader {
 	log := p.state()
 	return tree.FetchHeader{
 		TopicID: layout.ParseUUID(p.topic.incarnation), Truncations: int64(len(log.truncations)), Next: c.next, Size: int64(len(c.batches)), LogStart: log.start,
+		GapEnd: c.gapEnd,
 	}
 }

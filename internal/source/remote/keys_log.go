@@ -108,7 +108,7 @@ func (l *keyLog) readPart(ctx context.Context, read readFunc) error {
 		return err
 	}
 	defer c.lease.release()
-	if c.hasGap && !l.isNew && time.Since(l.readAt).Milliseconds() > l.p.topic.settings().DeleteRetentionMs {
+	if c.gapEnd > 0 && !l.isNew && time.Since(l.readAt).Milliseconds() > l.p.topic.settings().DeleteRetentionMs {
 		l.isDoubtful.Store(true)
 		return nil
 	}

@@ -201,6 +201,8 @@ type FetchHeader struct {
 	// Next is the offset after the batches, and Size their size in bytes.
 	Next, Size int64
 	LogStart   int64
+	// GapEnd is the offset after the last one of this fetch that the cleaner may have emptied, or 0.
+	GapEnd int64
 }
 
 // Gaps is what log directories lack of their topics.

@@ -7,7 +7,7 @@ var (
 	// other releases.
 	//
 	// klogfs umount and klogfs follow work on every mount. So they may use only the files that the manual promises, and StableEndFile.
-	Version = "2"
+	Version = "3"
 
 	// VersionLink is a hidden link at the root, whose target is the mount's Version. Reading a link opens no file, so it never
 	// keeps the mount from ending. Its name must not change.

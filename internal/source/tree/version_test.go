@@ -21,7 +21,7 @@ import (
 )
 
 // shapeSums has the checksum of the shape for each version, from 1 on. Don't change one that was released.
-var shapeSums = []string{"a25ba352ea35f549", "b5e0b25fc0ff16e5"}
+var shapeSums = []string{"a25ba352ea35f549", "b5e0b25fc0ff16e5", "62a4c189511540e0"}
 
 // The hidden files can't change their names or fields without a new version. A new meaning needs one, too, but no test sees that.
 func TestVersionFollowsShape(t *testing.T) {
