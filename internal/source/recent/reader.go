@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/source"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -155,6 +156,10 @@ func (r *Reader) readWithin(ctx context.Context, isNeeded bool, name string, q s
 	ctx, cancel := withTimeout(ctx, limit)
 	defer cancel()
 	found, err := q.read(ctx, r, name)
+	const pause = 250 * time.Millisecond // the partitions of a new topic get their leaders one by one
+	for isNeeded && errors.Is(err, layout.ErrUnavailable) && timelimit.Sleep(ctx, pause) == nil {
+		found, err = q.read(ctx, r, name)
+	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("reading %w after %v", source.ErrTimeout, limit)
 	}

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -147,5 +148,26 @@ func TestPrepare(t *testing.T) {
 	records, err := r.Newest(t.Context(), "t", Query{NeedsKeys: true})
 	if err != nil || len(records) != 1 || s.reads != 1 {
 		t.Errorf("got %+v after %d reads, %v", records, s.reads, err)
+	}
+}
+
+// electing is a source whose first reads find no leader.
+type electing struct{ *countingSource }
+
+func (s electing) Watch(topics source.Topics) source.Watcher {
+	s.err = nil
+	if s.reads < 2 {
+		s.err = layout.ErrUnavailable
+	}
+	return s.countingSource.Watch(topics)
+}
+
+// A writer that needs the newest records waits for the leaders of a new topic.
+func TestWaitsForLeaders(t *testing.T) {
+	s := newSource(t)
+	s.fill(t, 1, 3, "k")
+	found, err := NewReader(electing{s}).readWithin(t.Context(), true, "t", search{})
+	if err != nil || len(found.records) != 3 {
+		t.Errorf("got %d records, %v", len(found.records), err)
 	}
 }
