@@ -204,6 +204,11 @@ type openSearch struct {
 }
 
 func searchSource(ctx context.Context, c *cli.Context, o openSearch, opts search.Options, out *catOutput) (found int64, err error) {
+	release, err := claimGroup(c, o.in, opts)
+	if err != nil {
+		return 0, err
+	}
+	defer release()
 	if err := startAtGroup(c, o.in, &opts); err != nil {
 		return 0, err
 	}

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"sync/atomic"
 	"time"
@@ -51,6 +53,25 @@ func checkCommitOutput(c *cli.Context) error {
 			"which loses what the reader takes and then drops")
 	}
 	return nil
+}
+
+// claimGroup keeps a run from overlapping with the one that cron has started before. Both would get the same records, and overwrite
+// each other's files.
+func claimGroup(c *cli.Context, in source.Source, opts search.Options) (release func(), _ error) {
+	if !commits(c) {
+		return func() {}, nil
+	}
+	info := in.Info()
+	where := cmp.Or(info.ClusterID, info.Name)
+	if len(info.LogDirs) > 0 {
+		where = info.LogDirs[0]
+	}
+	release, err := system.Claim(fmt.Sprintf("%q %q %q %v", where, c.String("group"), opts.Topics, opts.Partitions))
+	if errors.Is(err, system.ErrClaimed) {
+		return nil, fmt.Errorf("another klogfs on this machine reads these partitions for group %q: wait for it to end, "+
+			"or give each run other partitions with -p", c.String("group"))
+	}
+	return release, err
 }
 
 // withCatSource opens the source of cat, calls an action, and closes the source.

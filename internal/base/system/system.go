@@ -15,6 +15,9 @@ import (
 // ErrNeedsLinux is wrapped by the errors of what klogfs does only on Linux. They match errors.ErrUnsupported, too.
 var ErrNeedsLinux error = needsLinux{}
 
+// ErrClaimed is returned by Claim if another process has the name.
+var ErrClaimed = errors.New("another process has claimed the name")
+
 type needsLinux struct{}
 
 // Error is the predicate of a sentence.
