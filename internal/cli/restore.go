@@ -192,6 +192,7 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 		Existing:   c.Bool("into-existing"),
 		ClusterID:  c.String("cluster-id"),
 		Verify:     c.Bool("verify"),
+		Quick:      c.Bool("quick"),
 		SkipDamage: c.String("on-corrupt") == "skip",
 		AcceptLoss: c.Bool("accept-loss"),
 		DryRun:     c.Bool("dry-run"),

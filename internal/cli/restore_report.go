@@ -72,7 +72,7 @@ func printRestored(w io.Writer, r *restore.Report, until *int64, took time.Durat
 		usertext.Count(r.Topics, "topic", "topics"), usertext.Count(r.Partitions, "partition", "partitions"),
 		usertext.Count(r.Groups, "group", "groups"), humanize.Bytes(uint64(r.Bytes)), how, took.Round(10*time.Millisecond))
 	if !r.Verified {
-		printLine(w, "klogfs: only the ends of the segments were checked for damage: run klogfs check on the result, or restore with --verify")
+		printLine(w, "klogfs: only the ends of the segments were checked for damage: run klogfs check on the result")
 	}
 	printTimes(w, r)
 	if cut := usertext.Count(r.CutOffsets, "offset", "offsets"); until != nil {
@@ -160,5 +160,8 @@ func printNodes(w io.Writer, opts *restore.Options, r *restore.Report) {
 			voters = append(voters, fmt.Sprintf("%d@HOST%[1]d:9093", node.ID))
 		}
 		printLine(w, "  on each node: controller.quorum.voters=%s", strings.Join(voters, ","))
+	}
+	if r.ACLs > 0 { // without an authorizer, Kafka ignores them and admits everybody
+		printLine(w, "  on each node: authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer  super.users=User:BROKER")
 	}
 }

@@ -21,12 +21,12 @@ const stepCheck = "check"
 // problem is damage in a file of the log directory itself.
 type problem struct{ file, text string }
 
-// alwaysVerified is the size up to which reading all batches takes about a second.
-const alwaysVerified = 1 << 30
+// checkedFirst is the size up to which all batches of a bucket are checked before any is copied.
+const checkedFirst = 1 << 30
 
-// verify checks the backup. It reads all batches, unless that would take much longer than restoring them.
+// verify checks the backup. It reads all batches, unless Options.Quick applies.
 func (r *restore) verify(ctx context.Context) error {
-	r.report.Verified = r.Verify || r.SkipDamage || !r.report.Shared || r.report.Bytes <= alwaysVerified
+	r.report.Verified = r.Verify || r.SkipDamage || !r.report.Shared || !r.Quick
 	if r.Verify || r.SkipDamage {
 		r.warnOfSmallCache(r.report.Bytes)
 	}
@@ -48,7 +48,7 @@ func (r *restore) checkBesideCopies(ctx context.Context) error {
 // verifiesCopies reports whether the batches are verified in the copies instead, so that they are downloaded only once.
 // A small backup stays in the bucket's cache, and gets the full check.
 func (r *restore) verifiesCopies() bool {
-	return r.Medium.IsBucket() && !r.DryRun && !r.Verify && !r.SkipDamage && r.report.Bytes > min(alwaysVerified, r.CacheBytes/2)
+	return r.Medium.IsBucket() && !r.DryRun && !r.Verify && !r.SkipDamage && r.report.Bytes > min(checkedFirst, r.CacheBytes/2)
 }
 
 // check reports the damage of the backup. Unless all is set, it reads only the ends of the segments.

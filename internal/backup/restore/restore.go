@@ -38,8 +38,7 @@
 //     marker. A target never uses lost offsets again, and aborts a transaction whose marker is lost with a segment. If only
 //     its commit marker is damaged, it ends as the producer's next one does. In a compacted topic, a lost segment can look
 //     like cleaned records.
-//   - With reflinks, the records of a backup over 1 GiB aren't read. Without Options.Verify, that misses damage within a file,
-//     and a lost .txnindex, without which consumers get aborted records.
+//   - Options.Quick misses damage within a file, and a lost .txnindex, without which consumers get aborted records.
 //   - A second run after a killed restore into an existing cluster exits with 1, also if it finishes. A later restore numbers
 //     its scripts: commit-offsets-2.sh.
 package restore
@@ -91,8 +90,10 @@ type Options struct {
 	ClusterID string
 	// Passwords has those of SCRAM users, by name.
 	Passwords map[string]string
-	// Verify makes Run read all batches, even if it could restore a large backup without that.
+	// Verify makes Run check all batches before it writes any, even if a bucket must then send them twice.
 	Verify bool
+	// Quick lets Run check only the ends of the segments if the copies are reflinks.
+	Quick bool
 	// SkipDamage makes Run restore what is intact. Otherwise, it returns ErrDamaged.
 	SkipDamage bool
 	// AcceptLoss makes it a warning if the result would lack records, such as a part of a transaction.
@@ -146,6 +147,8 @@ type Report struct {
 	OldClusterID string
 	// Release is the oldest release of Kafka that starts on a new cluster's directories, such as 4.0.
 	Release string
+	// ACLs is how many a new cluster has got.
+	ACLs int
 	// Defaults has warnings about the settings that the topics get from the new brokers.
 	Defaults []string
 	// RetentionScript turns on retention and the expiry of offsets. Each target has it in a file with the name
@@ -257,6 +260,7 @@ func (r *restore) planNew(context.Context) error {
 		}
 		first++
 	}
+	r.report.ACLs = len(r.cluster.ACLs)
 	r.warnOfRenamedACLs()
 	return r.setPasswords()
 }

@@ -41,12 +41,12 @@ measure() {
 }
 
 backup 5000 20
-measure "5,000 partitions" xfs/backup xfs/target
-measure "onto three brokers" xfs/backup xfs/target{1,2,3}
+measure "5,000 partitions" --quick xfs/backup xfs/target
+measure "onto three brokers" --quick xfs/backup xfs/target{1,2,3}
 backup 100 1000
-measure "100 partitions" xfs/backup xfs/target
+measure "100 partitions" --quick xfs/backup xfs/target
 rm xfs/backup/t-*/*.snapshot xfs/backup/.kafka_cleanshutdown
-measure "100 partitions of a store that was killed" xfs/backup xfs/target
+measure "100 partitions of a store that was killed" --quick xfs/backup xfs/target
 backup 4 1000
-measure "verified" --verify xfs/backup xfs/target
+measure "verified" xfs/backup xfs/target
 measure "to another file system" xfs/backup target

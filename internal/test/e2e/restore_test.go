@@ -45,7 +45,7 @@ func TestRestoreWithReflinks(t *testing.T) {
 	mustRun(t, dir, `klogfs mount --create --daemon --log-file log -c log.segment.bytes=100000000 disk/data mnt && mkdir mnt/topics/t &&
 		head -c 1100M /dev/zero | tr '\0' x | fold -w 10000 > mnt/t-0/write && klogfs umount mnt`)
 	before, free := fixture.States(t, filepath.Join(dir, "disk/data")), disk.OS{}.Free(dir+"/disk")
-	out = mustRun(t, dir, "klogfs restore disk/data disk/a disk/b disk/c")
+	out = mustRun(t, dir, "klogfs restore --quick disk/data disk/a disk/b disk/c")
 	if used := free - (disk.OS{}).Free(dir+"/disk"); used > 50<<20 || !strings.Contains(out, "as reflinks") || !strings.Contains(out, "only the ends of the segments were checked") {
 		t.Errorf("the restore has used %d bytes, and says:\n%s", used, out)
 	}
@@ -59,16 +59,16 @@ func TestRestoreWithReflinks(t *testing.T) {
 		}
 	}
 
-	// Without reading the records, a restore finds a segment that is too short. With --verify, it finds all damage.
+	// A restore finds all damage. With --quick, it still finds a segment that is too short.
 	segments, _ := filepath.Glob(dir + "/disk/data/t-0/*.log")
 	mustRun(t, dir, "echo y | dd of="+segments[2]+" bs=1 seek=50000000 conv=notrunc")
-	if out, err := run(t, dir, "klogfs restore --verify disk/data disk/d"); err == nil || !strings.Contains(out, "damage: "+segments[2]) {
-		t.Errorf("with --verify: %q, %v", out, err)
+	if out, err := run(t, dir, "klogfs restore disk/data disk/d"); err == nil || !strings.Contains(out, "damage: "+segments[2]) {
+		t.Errorf("with a changed byte: %q, %v", out, err)
 	}
 	if err := os.Truncate(segments[1], 90_000_000); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := run(t, dir, "klogfs restore disk/data disk/d"); err == nil || !strings.Contains(out, "damage: "+segments[1]) {
+	if out, err := run(t, dir, "klogfs restore --quick disk/data disk/d"); err == nil || !strings.Contains(out, "damage: "+segments[1]) {
 		t.Errorf("with a short segment: %q, %v", out, err)
 	}
 }
