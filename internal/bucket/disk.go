@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"math"
@@ -58,13 +59,15 @@ func (d *Disk) Dir() string { return d.dir }
 // State returns the state that the disk shows. The caller must not change it.
 func (d *Disk) State() *format.State { return d.tree.Load().State }
 
-// Verify looks for missing and replaced objects, without reading records. It also logs harmful lifecycle rules.
+// Verify looks for missing and replaced objects, and for harmful lifecycle rules. It reads no records.
 func (d *Disk) Verify(ctx context.Context) ([]history.Problem, error) {
-	if client, ok := d.store.(*s3.Client); ok {
-		awaitRules := client.WatchLifecycle(ctx)
-		defer awaitRules()
+	problems, err := history.Verify(ctx, d.store, d.blocks, d.State())
+	if client, ok := d.store.(*s3.Client); ok && err == nil {
+		for _, rule := range client.HarmfulRules(ctx) {
+			problems = append(problems, history.Problem{Text: fmt.Sprintf("%s (its ID is %q)", s3.HarmfulRule, rule)})
+		}
 	}
-	return history.Verify(ctx, d.store, d.blocks, d.State())
+	return problems, err
 }
 
 // NewerObjects is history.NewerObjects for the state that the disk shows.

@@ -33,6 +33,16 @@ func (c *Client) WatchLifecycle(ctx context.Context) (wait func()) {
 }
 
 func (c *Client) warnOfLifecycle(ctx context.Context) {
+	for _, rule := range c.HarmfulRules(ctx) {
+		c.log.Warn(HarmfulRule, slog.String("bucket", c.Name()), slog.String("rule", rule))
+	}
+}
+
+// HarmfulRule says what is wrong with the results of HarmfulRules.
+const HarmfulRule = "a lifecycle rule will expire or archive current objects, so that the backup can't be restored: keep the rule off this prefix"
+
+// HarmfulRules returns the IDs of the lifecycle rules that will make the backup unreadable, if the service tells them.
+func (c *Client) HarmfulRules(ctx context.Context) (ids []string) {
 	ctx, cancel := context.WithTimeout(WithoutWaiting(ctx), timelimit.Of(3*time.Second))
 	defer cancel()
 	var output *sdk.GetBucketLifecycleConfigurationOutput
@@ -42,14 +52,14 @@ func (c *Client) warnOfLifecycle(ctx context.Context) {
 	})
 	if err != nil { // the permission is optional, and services have many ways to say that they have no rules
 		c.log.Debug("no lifecycle rules to check", slog.Any("cause", err))
-		return
+		return nil
 	}
 	for _, rule := range output.Rules {
 		if isHarmful(&rule) && c.isSelectedBy(&rule) {
-			c.log.Warn("a lifecycle rule will expire or archive current objects, so that the backup can't be restored: keep the rule off this prefix",
-				slog.String("bucket", c.Name()), slog.String("rule", aws.ToString(rule.ID)))
+			ids = append(ids, aws.ToString(rule.ID))
 		}
 	}
+	return ids
 }
 
 // isHarmful reports whether a rule makes current objects unreadable.

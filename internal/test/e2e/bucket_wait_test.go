@@ -105,7 +105,7 @@ func TestArchivedObjects(t *testing.T) {
 		const rule = "<Rule><ID>tidy</ID><Status>Enabled</Status><Expiration><Days>9</Days></Expiration></Rule>"
 		return s3test.Fault{Body: "<LifecycleConfiguration>" + rule + "</LifecycleConfiguration>"}
 	})
-	s.must("klogfs check --quick --quiet $B", "lifecycle rule.*tidy")
+	s.exits(3, "klogfs check --quick --quiet $B", "lifecycle rule.*tidy")
 	s.must("mirror --once --quiet $OLD $B", "lifecycle rule.*tidy")
 }
 
