@@ -12,12 +12,19 @@ import (
 )
 
 func mountFlags() []cli.Flag {
-	general := []cli.Flag{
+	cluster := slices.Concat(clientFlags(), bucketFlags())
+	login := slices.IndexFunc(cluster, func(flag cli.Flag) bool { return flag.Names()[0] == "command-config" })
+	usual := group("",
 		boolFlag("daemon", "run in the background once the mount is ready"),
 		boolFlag("read-only", "never write to the log directories or the cluster"),
+		boolFlag("create", "create a store if LOGDIR is missing or empty"),
 		topicsFlag("show only"),
-		&cli.StringSliceFlag{Name: "exclude", Usage: "hide the topics that match `GLOB`; may be repeated"},
+		cluster[login],
 		boolFlag("allow-delete", "let writers and clients delete topics, records, keys and committed offsets, also by a setting"),
+	)
+	cluster = slices.Delete(cluster, login, login+1)
+	sharing := []cli.Flag{
+		&cli.StringSliceFlag{Name: "exclude", Usage: "hide the topics that match `GLOB`; may be repeated"},
 		boolFlag("allow-other", "let other users access the mount"),
 		&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "you", Usage: "give all files to `USER`"},
 		&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "yours", Usage: "give all files to `GROUP`"},
@@ -25,16 +32,16 @@ func mountFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "o", Usage: "`OPTIONS`: take flags in the form of fstab, such as ro,cache_size=2GB"},
 	}
 	store := append(configFlags(),
-		boolFlag("create", "create a store if LOGDIR is missing or empty"),
 		boolFlag("adopt", "turn a stopped broker's directory into a store, permanently"),
 		boolFlag("wait-for-lock", "wait up to 30 seconds for a store that is in use"),
 	)
 	listen := &cli.StringSliceFlag{Name: "listen", Usage: "also accept Kafka's clients on `HOST:PORT`"}
 	return slices.Concat(
-		general,
+		usual,
+		group("Other users and fstab", sharing...),
 		group("Store", store...),
 		group("Reading and writing", mountRecordFlags()...),
-		group("Cluster or bucket", slices.Concat(clientFlags(), bucketFlags())...),
+		group("Cluster or bucket", cluster...),
 		schemaFlags(),
 		group("Kafka's clients", append([]cli.Flag{listen}, listenFlags()...)...),
 		group("Monitoring", append(monitoringFlags(), boolFlag("debug-fuse", "log every FUSE request"))...),
