@@ -167,9 +167,6 @@ func followOptions(c *cli.Context, now time.Time) (opts follow.Options, err erro
 	if err != nil {
 		return opts, err
 	}
-	if opts.Since != nil {
-		warnOfZone(c)
-	}
 	opts.Format, err = parseFormat(c)
 	if err != nil || !c.IsSet("since") && !c.IsSet("until") {
 		return opts, err

@@ -111,7 +111,7 @@ func groupsAction(c *cli.Context) error {
 	return withSource(c, from, opts, func(s source.Source) error { return inOneLine(action.run(c, s)) })
 }
 
-// checkFlags warns of flags that have no effect. It refuses those with which a user expects less to be deleted.
+// checkFlags warns of flags that have no effect. It refuses those with which a user expects less to be changed.
 func (a groupAction) checkFlags(c *cli.Context) error {
 	deletes := a.flag == "delete" || a.flag == "delete-offsets"
 	switch {
@@ -119,8 +119,10 @@ func (a groupAction) checkFlags(c *cli.Context) error {
 		return usage("--%s has no --dry-run: use --describe to see what it would delete", a.flag)
 	case a.flag == "delete" && c.IsSet("topic"):
 		return usage("--delete deletes whole groups: use --delete-offsets with --topic")
+	case c.IsSet("from-file") && c.IsSet("topic"):
+		return usage("--from-file resets all partitions in the file: leave out --topic, and remove the other topics from the file")
 	case a.flag != "list" && c.Bool("all-groups") && len(givenGroups(c)) > 0:
-		warn(c, "--group has no effect with --all-groups")
+		return usage("--all-groups would ignore --group: give only one of them")
 	}
 	for _, flag := range slices.Concat(groupsFlags(), resetFlags()) {
 		name := namesOf(flag)[0]

@@ -24,9 +24,6 @@ func readPlan(c *cli.Context, p *reset.Plan, groups []string) error {
 	if err != nil {
 		return err
 	}
-	if c.IsSet("topic") {
-		warn(c, "--topic has no effect with --from-file: all partitions in the file are reset")
-	}
 	selected := map[string]bool{}
 	for _, group := range groups {
 		selected[group] = true

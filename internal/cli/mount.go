@@ -138,6 +138,9 @@ func mount(c *cli.Context, from open.Address, selection *selected.Selection, ker
 	noteSurprises(c, point, opts)
 	store := opened.Source.(source.Store)
 	if selection != nil {
+		if err := checkPatterns(c, store, selection); err != nil {
+			return errors.Join(err, opened.close())
+		}
 		store = selectTopics(c, store, selection, schemas)
 	}
 	opts.StartsChild = true
@@ -168,7 +171,6 @@ func checkOutside(c *cli.Context, point string, flags ...string) error {
 }
 
 func storeOptions(c *cli.Context, selection *selected.Selection, log *slog.Logger) (logstore.Options, error) {
-	warnOfZone(c)
 	opts, err := readOptions(c)
 	if err != nil {
 		return opts, err

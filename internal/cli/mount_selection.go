@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -55,7 +56,6 @@ func neededTopics(selection *selected.Selection) func(string) bool {
 
 // selectTopics returns the selected topics of a store, and limits the schemas to theirs.
 func selectTopics(c *cli.Context, all source.Store, selection *selected.Selection, schemas *registry.Registry) source.Store {
-	warnOfUnusedPatterns(c, all, selection)
 	if dirs, ok := all.(*local.Store); ok && dirs.IsMirror() {
 		offerSetAside(c, dirs)
 	}
@@ -64,24 +64,36 @@ func selectTopics(c *cli.Context, all source.Store, selection *selected.Selectio
 	return store
 }
 
-// warnOfUnusedPatterns only warns, because topics may be created later.
-func warnOfUnusedPatterns(c *cli.Context, all source.Store, selection *selected.Selection) {
+// checkPatterns only warns of most patterns without a match, because topics may be created later. But a mistyped name in --exclude
+// would show the topic that it should hide.
+func checkPatterns(c *cli.Context, all source.Store, selection *selected.Selection) error {
 	names, err := all.TopicNames(c.Context)
 	if err != nil {
 		warn(c, "list the topics: %v", err)
-		return
+		return nil
 	}
-	check := func(flag string, patterns []string) {
-		for _, pattern := range patterns {
-			if !slices.ContainsFunc(names, status.Selection{Include: []string{pattern}}.Has) {
-				warn(c, "--%s %s matches no topic yet", flag, usertext.ShellWord(pattern))
-			}
+	isUnused := func(pattern string) bool {
+		return !slices.ContainsFunc(names, status.Selection{Include: []string{pattern}}.Has)
+	}
+	for _, pattern := range selection.Patterns.Include {
+		if isUnused(pattern) {
+			warn(c, "--topic %s matches no topic yet", usertext.ShellWord(pattern))
 		}
 	}
-	check("topic", selection.Patterns.Include)
-	if selection.Names() == nil { // else a cluster isn't asked for other topics
-		check("exclude", selection.Patterns.Exclude)
+	if selection.Names() != nil { // a cluster isn't asked for other topics
+		return nil
 	}
+	for _, pattern := range selection.Patterns.Exclude {
+		switch word := usertext.ShellWord(pattern); {
+		case !isUnused(pattern):
+		case source.IsPattern(pattern):
+			warn(c, "--exclude %s matches no topic yet", word)
+		default:
+			return fmt.Errorf("--exclude %s names no topic: correct the name, or to hide a later topic, give a wildcard such as %s",
+				word, usertext.ShellWord(pattern+"*"))
+		}
+	}
+	return nil
 }
 
 // offerSetAside gives the mount of a mirror tree.SetAsideFile, for commands that can't look at the log directory.

@@ -3,9 +3,7 @@ package cli
 import (
 	"fmt"
 	"math"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -124,9 +122,6 @@ func parseTimeFlag(c *cli.Context, name string, now time.Time) (int64, error) {
 	if err != nil {
 		return 0, usage("--%s %v", name, err)
 	}
-	if now.Location() == time.Local {
-		warnOfZone(c)
-	}
 	if warning := timestamp.Warning(c.String(name)); warning != "" {
 		warn(c, "--%s %s", name, warning)
 	}
@@ -157,12 +152,4 @@ func checkTopicsMatch(topics source.Topics, existing []string, from open.Address
 		}
 	}
 	return nil
-}
-
-// warnOfZone warns if Go takes TZ for UTC because it has no such zone. It doesn't know rules such as CET-1.
-func warnOfZone(c *cli.Context) {
-	zone := strings.TrimPrefix(os.Getenv("TZ"), ":")
-	if time.Local.String() == "UTC" && !slices.Contains([]string{"", "UTC", "UTC0", "GMT0"}, zone) {
-		warn(c, "TZ=%s is unknown, so local times are in UTC: use a name such as Europe/Berlin", zone)
-	}
 }

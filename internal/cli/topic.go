@@ -188,7 +188,7 @@ func topicAlter(c *cli.Context, s source.Source) error {
 	if err != nil {
 		return err
 	}
-	if err := checkEmptyPolicy(c, s, changes); err != nil {
+	if err := checkEmptyPolicy(changes); err != nil {
 		return err
 	}
 	for _, key := range trimmedValues(c, "delete-config") {
@@ -229,18 +229,13 @@ func topicAlter(c *cli.Context, s source.Source) error {
 	return nil
 }
 
-// checkEmptyPolicy guards against --config cleanup.policy=. That removes the key, whereas an empty policy keeps all records.
-func checkEmptyPolicy(c *cli.Context, s source.Source, changes map[string]string) error {
-	const key = "cleanup.policy"
-	if value, given := changes[key]; !given || value != "" {
+// checkEmptyPolicy refuses --config cleanup.policy=. That would remove the key, whereas an empty policy keeps all records.
+func checkEmptyPolicy(changes map[string]string) error {
+	if value, given := changes["cleanup.policy"]; !given || value != "" {
 		return nil
 	}
-	own, _ := s.TopicConfig(c.Context, c.String("topic")) // the user may still be allowed to change it
-	if value, set := own[key]; set && value == "" {
-		return usage("the topic's %s is empty already: to let the default apply and delete records, give --delete-config %[1]s", key)
-	}
-	warn(c, "--config %s= lets the default apply, which may delete records; retention.ms=-1 keeps them", key)
-	return nil
+	return usage("--config cleanup.policy= would let the default apply, which may delete records: " +
+		"name a policy, or give --delete-config cleanup.policy")
 }
 
 // hasConfig reports whether a topic is known to set some values. An empty value stands for a key that it doesn't set.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,6 +30,27 @@ const Examples = "2026-12-17T14:00, 2026-12-17, 14:00, 15m, 1d, now, today, 'yes
 // When clocks change, some times of day don't exist, and others occur twice. Parse returns
 // the first moment when clocks show the given time or a later one.
 func Parse(text string, now time.Time) (int64, error) {
+	ms, err := parse(text, now)
+	zone := unknownZone(now)
+	if err != nil || zone == "" {
+		return ms, err
+	}
+	if elsewhere, _ := parse(text, now.In(time.FixedZone("", 60))); elsewhere != ms {
+		return 0, fmt.Errorf("%.100q is a local time, but TZ=%s is unknown: set TZ to a name such as Europe/Berlin, or add a zone", text, zone)
+	}
+	return ms, nil
+}
+
+// unknownZone returns the variable TZ if a time is local, and Go takes TZ for UTC. Go doesn't know rules such as CET-1.
+func unknownZone(now time.Time) string {
+	zone := strings.TrimPrefix(os.Getenv("TZ"), ":")
+	if now.Location() != time.Local || time.Local.String() != "UTC" || slices.Contains([]string{"UTC", "Etc/UTC", "UTC0", "GMT0"}, zone) {
+		return ""
+	}
+	return zone
+}
+
+func parse(text string, now time.Time) (int64, error) {
 	if isDigits(text) {
 		return parseNumber(text, now)
 	}

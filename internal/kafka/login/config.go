@@ -73,10 +73,9 @@ func (f *File) Config(opts Options) (c Config, err error) {
 		switch {
 		case err != nil:
 			return nil, err
+		case f != nil && strings.HasSuffix(f.protocol, "SSL") && fresh.tls == nil:
+			return nil, errors.New("security.protocol: turns TLS off, although the address begins with " + f.protocol + "://; correct one of them")
 		case kind == "":
-			if f != nil && strings.HasSuffix(f.protocol, "SSL") && fresh.tls == nil {
-				warnings = append(warnings, "security.protocol: turns TLS off, although the address begins with "+f.protocol+"://")
-			}
 			kind, c.Warnings = fresh.kind(), strings.Join(append(p.warnings(), warnings...), "\n")
 			return fresh, c.apply(p)
 		case kind != fresh.kind():

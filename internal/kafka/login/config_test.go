@@ -140,8 +140,11 @@ func TestProtocolOfAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := f.WithProtocol("SASL_SSL").Config(Options{})
-		if err != nil || c.SASL() == nil || (c.current().tls != nil) != wantTLS || strings.Contains(c.Warnings, "turns TLS off") == wantTLS {
-			t.Errorf("%q: got %+v, %v", text, c.current(), err)
+		if wantTLS && (err != nil || c.SASL() == nil || c.current().tls == nil) {
+			t.Errorf("%q: got no TLS or no login: %v", text, err)
+		}
+		if !wantTLS && (err == nil || !strings.Contains(err.Error(), "turns TLS off")) {
+			t.Errorf("%q would send the password in the clear: %v", text, err)
 		}
 	}
 }
