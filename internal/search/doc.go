@@ -19,7 +19,6 @@
 //	            latest_split.go warns of keys in several partitions
 //	tail.go     finds where the last records begin; tail_reader.go reads one partition backwards;
 //	            tail_check.go fails for a newer record before them
-//	cleaner_race.go reads on if the cleaner may have replaced a record by a later one
 //	transactions.go reports what open transactions keep from the search
 //	failures.go counts the records of which nobody knows whether they match
 //

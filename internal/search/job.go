@@ -126,9 +126,6 @@ func (j *job) scan(ctx context.Context, part source.Part) {
 	} else {
 		j.eachBatch(ctx, part, (*job).scanBatch)
 	}
-	if j.hasGap {
-		j.s.metGap.Store(true)
-	}
 	j.runs = shrinkRuns(j.runs)
 	j.s.memory.textPerKiB.Store(int64(len(j.text)) << 10 / max(part.Bytes, 1))
 	j.s.memory.runsPerKiB.Store(int64(len(j.runs)) << 10 / max(part.Bytes, 1))
@@ -161,7 +158,7 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 			break
 		}
 	}
-	j.hasGap = len(j.notes) == 0 && part.HasGap() // skipped damage leaves gaps, too
+	j.hasGap = part.HasGap()
 	if j.err == nil && !j.stopped {
 		j.next = j.only.To
 	}

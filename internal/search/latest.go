@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/dchest/siphash"
@@ -150,14 +151,16 @@ func (k *keySearch) newWalks() []keyWalk {
 	return walks
 }
 
-// walkAll reads the keys, and those that arrive during a race with the cleaner.
+// walkAll reads the keys. At a gap, the cleaner may just have removed the only record of a key in favor of one after the end. So the
+// walks then go on to the new ends, for as long as they gain on the producers.
 func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTable) error {
-	for race := newCleanerRace(); ; {
+	before, isLast := int64(math.MaxInt64), false
+	for {
 		err := k.walkOnce(ctx, walks, table)
 		if err != nil || !slices.ContainsFunc(walks, func(w keyWalk) bool { return w.hasGap }) {
 			return err
 		}
-		if race.isLost {
+		if isLast {
 			failOutrun(walks)
 			return nil
 		}
@@ -172,16 +175,17 @@ func (k *keySearch) walkAll(ctx context.Context, walks []keyWalk, table *keyTabl
 				w.End = ends[i]
 			}
 		}
-		race.begin(added)
+		isLast = added > before/2
+		before = added
 	}
 }
 
-// failOutrun fails the walks that have found the cleaner's gaps even among the newest records.
+// failOutrun fails the walks that have found the cleaner's gaps even among the newest records. Skipped records leave gaps, too.
 func failOutrun(walks []keyWalk) {
 	for i := range walks {
 		w := &walks[i]
-		if w.hasGap && w.err == nil {
-			w.err = outrunError(w.String())
+		if w.hasGap && w.err == nil && len(w.notes) == 0 {
+			w.err = fmt.Errorf("%s is compacted faster than it is read, so keys may be missing: %w", w.TopicPartition, ErrCompacted)
 		}
 	}
 }

@@ -86,8 +86,6 @@ type Search struct {
 	// wanted is how many bytes of lines were printed, or are known to be wanted. It counts only if beginsSmall is set.
 	wanted      atomic.Int64
 	beginsSmall bool
-	// metGap is set when a job has found that the cleaner has removed records.
-	metGap atomic.Bool
 	// longestRun is the length in bytes at which a run takes no more lines.
 	longestRun int
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
@@ -195,10 +193,7 @@ func (s *Search) run(ctx context.Context) error {
 			pause = PauseAfter(time.Since(begun))
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return s.raceCleaner(ctx)
+	return err
 }
 
 // checkSelection returns an error if a topic or a partition that the user has named doesn't exist.

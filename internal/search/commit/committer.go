@@ -198,7 +198,7 @@ func (c *committer) groupOffsets(ctx context.Context) (offsets, error) {
 
 func (c *committer) movedError(tp naming.TopicPartition, from, to int64) error {
 	return fmt.Errorf("somebody else has moved group %q from offset %d of %s to %d: if two runs have overlapped, check their "+
-		"output, and keep them apart with flock; otherwise run the command again to go on from there", c.Group.Name, from, tp, to)
+		"output, and give each one other partitions with -p; otherwise run the command again to go on from there", c.Group.Name, from, tp, to)
 }
 
 // explain says what to do about the error of a commit, which may be nil.

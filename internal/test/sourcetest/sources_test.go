@@ -43,17 +43,24 @@ func startBroker(t *testing.T) (address string) {
 func runMounted(t *testing.T, arguments ...string) {
 	fixture.Require(t, "/dev/fuse")
 	point := t.TempDir()
+	startKlogfs(t, daemon.MountedPrefix, slices.Concat([]string{"mount", "--allow-delete"}, arguments, []string{point})...)
+	run(t, point)
+}
+
+// startKlogfs runs a command until the test ends, and waits until it has printed a text.
+func startKlogfs(t *testing.T, ready string, arguments ...string) {
 	var log fixture.Buffer
-	cmd := exec.Command("/proc/self/exe", slices.Concat([]string{"mount", "--allow-delete"}, arguments, []string{point})...)
-	cmd.Env, cmd.Stderr, cmd.SysProcAttr = append(os.Environ(), asProgram+"=1"), &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	cmd := exec.Command("/proc/self/exe", arguments...)
+	cmd.Env = append(os.Environ(), asProgram+"=1")
+	cmd.Stderr = &log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() {
+	t.Cleanup(func() {
 		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil || t.Failed() {
-			t.Errorf("the mount has ended with %v:\n%s", err, &log)
+			t.Errorf("klogfs %s has ended with %v:\n%s", arguments[0], err, &log)
 		}
-	}()
-	fixture.Eventually(t, func() bool { return log.Count(daemon.MountedPrefix) > 0 })
-	run(t, point)
+	})
+	fixture.Eventually(t, func() bool { return log.Count(ready) > 0 })
 }
