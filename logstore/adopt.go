@@ -18,7 +18,7 @@ import (
 )
 
 // AdoptionWarnings tells what Open couldn't know about the topics that it has adopted or found, such as their
-// configuration, and what it has done instead. Open has logged them, too.
+// configuration or their best replica, and what it has done instead. Open has logged them, too.
 func (s *Store) AdoptionWarnings() (warnings []string) {
 	for _, doubt := range slices.Sorted(maps.Keys(s.doubts)) {
 		warnings = append(warnings, doubt+": "+usertext.Summary(s.doubts[doubt]))

@@ -195,14 +195,15 @@ func TestIgnored(t *testing.T) {
 		t.Errorf("the partition ends at %d", end)
 	}
 
-	for _, name := range []string{filepath.Join(first.Dir, "p-0"), filepath.Join(first.Dir, "link-0"), filepath.Join(second.Dir, "lost+found")} {
+	// After a reassignment, the other replica is shown.
+	for _, name := range []string{filepath.Join(second.Dir, "p-0"), filepath.Join(first.Dir, "link-0"), filepath.Join(second.Dir, "lost+found")} {
 		if err := os.RemoveAll(name); err != nil {
 			t.Fatal(err)
 		}
 	}
 	s.Partitions()
 	s.Partitions()
-	if end := teststore.Partition(t, s, "p-0").EndOffset(); end != 20 || len(s.Ignored()) > 0 {
+	if end := teststore.Partition(t, s, "p-0").EndOffset(); end != 10 || len(s.Ignored()) > 0 {
 		t.Errorf("without the other one, it ends at %d, and these are ignored: %v", end, s.Ignored())
 	}
 }

@@ -269,6 +269,9 @@ func (s *Store) refreshDir(d *logdir.Dir) error {
 	if len(gone) > 0 {
 		for _, other := range s.dirs {
 			other.Listing, other.Entries = logdir.Listing{}, nil // another directory may have the same partition, which is shown next
+			for _, p := range gone {
+				delete(s.outdated, filepath.Join(other.Path, p.Name()))
+			}
 		}
 	}
 	s.catalog.remove(gone...)

@@ -75,7 +75,7 @@ type Store struct {
 	descriptions   descriptions
 	// doubts has the names of adopted topics, or of log directories, by what is unknown about them. Only Open changes it.
 	doubts map[string][]string
-	// outdated has the inode numbers of the replicas that aren't shown, by their paths. Only Open changes it.
+	// outdated has the inode numbers of the replicas that aren't shown, by their paths. After Open, the lock refreshing guards it.
 	outdated map[string]uint64
 	// ignoringCase is true once topics were found on a file system that ignores case. After Open, the lock refreshing guards it.
 	ignoringCase bool

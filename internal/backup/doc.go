@@ -3,7 +3,6 @@
 //
 //   - A Medium is where it lies: in directories, or in a bucket (medium.go).
 //   - The Require functions refuse directories that aren't one whole backup (dirs.go, together.go, complete.go).
-//   - OpenBest chooses among the replicas on the disks of several brokers (replicas.go).
 //   - Identify tells its Kind and its cluster (identity.go). A Mirror has the files at a mirror's root (mirror.go, description.go).
 //   - Contents has its topics and their settings (contents.go, topics.go).
 //   - InUse tells whether a process writes to it (use.go), and AwaitMirror waits for that process (wait.go).

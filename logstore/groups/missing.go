@@ -40,7 +40,8 @@ func (g *Groups) checkIntact(group string) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	logs := g.logsOf(group)
-	if own := slices.IndexFunc(logs, func(p *partition.Log) bool { return g.logs[p].find(group) != nil }); own >= 0 {
+	own := slices.IndexFunc(logs, func(p *partition.Log) bool { return g.logs[p].find(group) != nil })
+	if own >= 0 {
 		logs = logs[own : own+1] // all commits of a group are in one partition
 	}
 	for _, p := range logs {

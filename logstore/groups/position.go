@@ -59,8 +59,8 @@ func (g *Groups) Lags(has func(topic string) bool) []Lag {
 	lags := make([]Lag, 0, len(groups))
 	for _, group := range groups {
 		all, err := g.get(group, 0, false)
-		if err != nil || g.checkIntact(group) != nil {
-			continue // it was just deleted, or its lag is unknown
+		if err != nil {
+			continue // it was just deleted
 		}
 		l := Lag{Group: group}
 		hasCommits := false

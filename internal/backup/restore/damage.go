@@ -21,7 +21,7 @@ const stepCheck = "check"
 // problem is damage in a file of the log directory itself.
 type problem struct{ file, text string }
 
-// checkedFirst is the size up to which all batches of a bucket are checked before any is copied.
+// checkedFirst is the size up to which all batches of a bucket are checked before any is copied, if the cache has room for them.
 const checkedFirst = 1 << 30
 
 // verify checks the backup. It reads all batches, unless Options.Quick applies.
