@@ -64,7 +64,7 @@ func (d *Disk) Verify(ctx context.Context) ([]history.Problem, error) {
 	problems, err := history.Verify(ctx, d.store, d.blocks, d.State())
 	if client, ok := d.store.(*s3.Client); ok && err == nil {
 		for _, rule := range client.HarmfulRules(ctx) {
-			problems = append(problems, history.Problem{Text: fmt.Sprintf("%s (its ID is %q)", s3.HarmfulRule, rule)})
+			problems = append(problems, history.Problem{Text: fmt.Sprintf("%s (its ID is %q)", s3.HarmfulRule, rule), Threat: true})
 		}
 	}
 	return problems, err

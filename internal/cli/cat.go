@@ -204,7 +204,7 @@ type openSearch struct {
 }
 
 func searchSource(ctx context.Context, c *cli.Context, o openSearch, opts search.Options, out *catOutput) (found int64, err error) {
-	release, err := claimGroup(c, o.in, opts)
+	release, err := claimGroup(c, o, opts)
 	if err != nil {
 		return 0, err
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -57,19 +59,25 @@ func checkCommitOutput(c *cli.Context) error {
 
 // claimGroup keeps a run from overlapping with the one that cron has started before. Both would get the same records, and overwrite
 // each other's files.
-func claimGroup(c *cli.Context, in source.Source, opts search.Options) (release func(), _ error) {
+func claimGroup(c *cli.Context, o openSearch, opts search.Options) (release func(), err error) {
 	if !commits(c) {
 		return func() {}, nil
 	}
-	info := in.Info()
+	info := o.in.Info()
 	where := cmp.Or(info.ClusterID, info.Name)
-	if len(info.LogDirs) > 0 {
+	switch {
+	case len(info.LogDirs) > 0:
 		where = info.LogDirs[0]
+	case o.from.Mount != "":
+		where, err = filepath.Abs(o.from.Mount)
 	}
-	release, err := system.Claim(fmt.Sprintf("%q %q %q %v", where, c.String("group"), opts.Topics, opts.Partitions))
+	if err != nil {
+		return nil, err
+	}
+	topics := slices.Sorted(slices.Values(opts.Topics))
+	release, err = system.Claim(fmt.Sprintf("%q %q %q %v", where, c.String("group"), topics, opts.Partitions))
 	if errors.Is(err, system.ErrClaimed) {
-		return nil, fmt.Errorf("another klogfs on this machine reads these partitions for group %q: wait for it to end, "+
-			"or give each run other partitions with -p", c.String("group"))
+		return nil, fmt.Errorf("the same command is still running for group %q: wait for it to end", c.String("group"))
 	}
 	return release, err
 }

@@ -190,7 +190,7 @@ func runCheck(
 	report := printer.print
 	progress, done := progressLineOf(c).showStep("check")
 	defer done()
-	if err := from.verifyObjects(ctx, report); err != nil {
+	if err := from.verifyObjects(ctx, c.Bool("accept-loss"), report); err != nil {
 		return check.Summary{}, err
 	}
 	summary, err := check.Run(ctx, from.dirs, check.Options{

@@ -16,18 +16,21 @@ import (
 const checkCacheBytes = 8 << 30
 
 // verifyObjects reports what the listings of a bucket show to be wrong.
-func (s *backupSource) verifyObjects(ctx context.Context, report func(check.Finding)) error {
+func (s *backupSource) verifyObjects(ctx context.Context, acceptsLoss bool, report func(check.Finding)) error {
 	if !s.IsBucket() {
 		return nil
 	}
 	problems, err := s.Bucket().State().(*bucket.Disk).Verify(ctx)
 	for _, p := range problems {
-		if p.Warning {
+		if p.Warning || p.Threat && acceptsLoss {
 			s.options.Log.Warn(p.Text)
 			continue
 		}
 		f := s.damageOf(p.Text)
-		if !p.Lost {
+		switch {
+		case p.Threat:
+			f.Recovery = "no repair: change the rule, or give --accept-loss if it is meant to delete the backup"
+		case !p.Lost:
 			f.Recovery = "no repair: this state can still be restored, but somebody else has changed the bucket"
 		}
 		report(f)

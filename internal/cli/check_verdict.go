@@ -39,7 +39,7 @@ func verdictFlags() []cli.Flag {
 		&cli.StringFlag{Name: "max-age", Usage: "fail if the backup is older than `DURATION`, such as 26h or 2d"},
 		&cli.StringFlag{Name: "against", Usage: "compare with the cluster at `kafka://HOST:PORT`, or @NAME"},
 		boolFlag("all", "with --against: compare all record batches, not a sample"),
-		boolFlag("accept-loss", "pass topics that the mirror has never had all of"),
+		boolFlag("accept-loss", "pass incomplete topics, and lifecycle rules that expire the backup"),
 	), clientFlags()...)
 }
 

@@ -84,14 +84,15 @@ func checkPatterns(c *cli.Context, all source.Store, selection *selected.Selecti
 		return nil
 	}
 	for _, pattern := range selection.Patterns.Exclude {
-		switch word := usertext.ShellWord(pattern); {
-		case !isUnused(pattern):
-		case source.IsPattern(pattern):
-			warn(c, "--exclude %s matches no topic yet", word)
-		default:
+		if !isUnused(pattern) {
+			continue
+		}
+		word := usertext.ShellWord(pattern)
+		if !source.IsPattern(pattern) {
 			return fmt.Errorf("--exclude %s names no topic: correct the name, or to hide a later topic, give a wildcard such as %s",
 				word, usertext.ShellWord(pattern+"*"))
 		}
+		warn(c, "--exclude %s matches no topic yet", word)
 	}
 	return nil
 }

@@ -44,7 +44,8 @@ func Parse(text string, now time.Time) (int64, error) {
 // unknownZone returns the variable TZ if a time is local, and Go takes TZ for UTC. Go doesn't know rules such as CET-1.
 func unknownZone(now time.Time) string {
 	zone := strings.TrimPrefix(os.Getenv("TZ"), ":")
-	if now.Location() != time.Local || time.Local.String() != "UTC" || slices.Contains([]string{"UTC", "Etc/UTC", "UTC0", "GMT0"}, zone) {
+	meansUTC := slices.Contains([]string{"UTC", "Etc/UTC", "GMT"}, strings.TrimRight(zone, "+-0:"))
+	if now.Location() != time.Local || time.Local.String() != "UTC" || meansUTC {
 		return ""
 	}
 	return zone

@@ -13,12 +13,14 @@ import (
 
 // Problem is something in a bucket that no mirror does.
 type Problem struct {
-	// Text is a sentence that names the object.
+	// Text is a sentence that names the object or the rule.
 	Text string
 	// Lost is set if a part of the state can't be read. Otherwise the bucket still has the original, or the problem is with other states.
 	Lost bool
 	// Warning is set if the problem is no damage.
 	Warning bool
+	// Threat is set if nothing is wrong yet, but a rule of the bucket will cause damage.
+	Threat bool
 }
 
 func (p Problem) String() string { return p.Text }

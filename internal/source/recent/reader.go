@@ -157,7 +157,10 @@ func (r *Reader) readWithin(ctx context.Context, isNeeded bool, name string, q s
 	defer cancel()
 	found, err := q.read(ctx, r, name)
 	const pause = 250 * time.Millisecond // the partitions of a new topic get their leaders one by one
-	for isNeeded && errors.Is(err, layout.ErrUnavailable) && timelimit.Sleep(ctx, pause) == nil {
+	for isNeeded && errors.Is(err, layout.ErrUnavailable) {
+		if timelimit.Sleep(ctx, pause) != nil {
+			break
+		}
 		found, err = q.read(ctx, r, name)
 	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {

@@ -106,6 +106,7 @@ func TestArchivedObjects(t *testing.T) {
 		return s3test.Fault{Body: "<LifecycleConfiguration>" + rule + "</LifecycleConfiguration>"}
 	})
 	s.exits(3, "klogfs check --quick --quiet $B", "lifecycle rule.*tidy")
+	s.must("klogfs check --quick --quiet --accept-loss $B", "lifecycle rule.*tidy")
 	s.must("mirror --once --quiet $OLD $B", "lifecycle rule.*tidy")
 }
 
