@@ -26,7 +26,7 @@ const (
 // stores one value, and the mode stays.
 func TestCookbook(t *testing.T) {
 	fixture.Long(t)
-	require(t, "/dev/fuse", "bash", "jq")
+	require(t, "/dev/fuse", "bash", "jq", "python3")
 	for _, kind := range toolKinds {
 		t.Run(kind, func(t *testing.T) {
 			if kind != "gnu" {

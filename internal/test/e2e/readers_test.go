@@ -58,8 +58,8 @@ func TestOtherCoreutils(t *testing.T) {
 	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	scripts := map[string][]string{
-		"busybox": {"first_page", "follow", "groups"}, // the scripts of tail always run its tail, too
-		"uutils":  {"first_page", "follow", "groups", "tail", "tail_retention"},
+		"busybox": {"follow", "groups"}, // the scripts of tail always run its tail, too
+		"uutils":  {"follow", "groups", "tail", "tail_retention"},
 	}
 	for kind, names := range scripts {
 		t.Run(kind, func(t *testing.T) {

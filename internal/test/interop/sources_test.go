@@ -158,7 +158,7 @@ func testSourceTransactions(t *testing.T, set *sourceSet) {
 // TestCookbookOnCluster runs the recipes in docs/cookbook.md with a cluster in place of the store.
 func TestCookbookOnCluster(t *testing.T) {
 	t.Parallel()
-	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq")
+	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq", "python3")
 	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	b.Start()
 	shell := newKafkaClient(t, b.Addr()).newPageShell(t.TempDir(), " data log", " kafka://"+b.Addr()+" log")
@@ -171,7 +171,8 @@ func TestCookbookOnCluster(t *testing.T) {
 	shell.MustRun(t, console.Example{Command: `test $(jq -r .amount log/payments-0/decoded.jsonl) = 19.90`})
 	t.Run("SQL", func(t *testing.T) {
 		fixture.Require(t, "duckdb")
-		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Query with DuckDB, Polars or pandas", "Export to Parquet")...)
+		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Query with DuckDB, Polars or pandas",
+			"Query the current state of a table", "Export to Parquet")...)
 
 		// The files of the recipes are measured at once. This one isn't.
 		shell.MustRun(t,
