@@ -22,7 +22,7 @@ import (
 const MountedPrefix = "klogfs: mounted on "
 
 // NoSyslog is the line that a daemon without a log file prints on a machine without syslog.
-const NoSyslog = "klogfs: syslog isn't running, so errors will not be logged from now on: use --log-file FILE to log them"
+const NoSyslog = "klogfs: syslog isn't running, so the daemon keeps no log: for one, give --log-file FILE"
 
 // daemonVariable is in the environment of the process that Start starts. Names that begin with KLOGFS_ stand for flags.
 const daemonVariable = "_KLOGFS_IN_BACKGROUND"

@@ -45,7 +45,7 @@ func followFirstPage(t *testing.T, path string) {
 	shell := console.NewShell(t, dir, append(os.Environ(), "PATH="+path), "broker:9092", address)
 	shell.MustRun(t, console.Example{
 		Command: "klogfs serve --temporary --listen broker:9092 --topic orders --topic salaries &",
-		Want:    "klogfs: serving on …\n",
+		Want:    "…\nklogfs: serving on …\n",
 	})
 	followSteps(t, shell, console.Load(t, "README.md", "klogfs"))
 	paths := regexp.MustCompile(`── (\S+)`).FindAllSubmatch(readProject(t, "README.md"), -1)
