@@ -32,7 +32,7 @@ require (
 	github.com/jcmturner/gokrb5/v8 v8.4.4
 	github.com/klauspost/compress v1.21.1
 	github.com/magiconair/properties v1.19.0
-	github.com/moby/sys/mountinfo v0.8.0
+	github.com/moby/sys/mountinfo v0.8.1
 	github.com/pavlo-v-chernykh/keystore-go/v4 v4.6.1
 	github.com/petermattis/goid v0.0.0-20261202000921-637b57f4e54c
 	github.com/pierrec/lz4/v4 v4.2.1
