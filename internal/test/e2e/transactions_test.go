@@ -156,6 +156,8 @@ func TestPassedTransactionEnds(t *testing.T) {
 			inode := mustRun(t, point, "stat -c %i p-0/values")
 
 			b.start()
+			// If looking for a writer was slow, the mount keeps the answer for up to a second.
+			fixture.Eventually(t, func() bool { return mustRun(t, point, "cat p-0/values") == "v0" })
 			checkOutput(t, point, "cat p-0/values topics/p/values; wc -c < p-0/values; wc -c < topics/p/values", "v0\nv0\n3\n3")
 			for _, f := range passed {
 				checkEnd(t, f, io.EOF)
