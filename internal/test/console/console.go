@@ -125,6 +125,9 @@ func Load(tb testing.TB, page string, headings ...string) []Example {
 	return examples
 }
 
+// Delegate leaves the example to a subtest, which may be skipped.
+func (e Example) Delegate() { *e.checked = true }
+
 // Check returns an error if the command's output is not the expected one. If the command has printed
 // nothing to standard output although output is expected, its standard error is compared instead.
 func (e Example) Check(stdout, stderr string) error {

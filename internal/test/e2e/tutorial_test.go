@@ -68,6 +68,7 @@ func followSteps(t *testing.T, shell *console.Shell, steps []console.Example) {
 			continue
 		}
 		t.Run("SQL", func(t *testing.T) {
+			step.Delegate()
 			require(t, "duckdb")
 			shell.MustRun(t, step)
 		})
