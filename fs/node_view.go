@@ -238,14 +238,8 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 func (h *viewHandle) readOrWait(ctx context.Context, dest []byte, off int64) ([]byte, *view.Bytes, error) {
 	for {
 		text, buf, err := h.read(ctx, off, len(dest))
-		switch {
-		case err != nil || len(text) == len(dest):
-		case h.endsEarly(kernel.Of(ctx), off, len(text)):
-			h.r.StopAtKnownEnd(false)
-			text, err = h.readNew(ctx, text, dest, off)
-			h.stopAgain()
-		case h.mayLackRecords():
-			text, err = h.readNew(ctx, text, dest, off)
+		if err == nil && len(text) < len(dest) {
+			text, err = h.complete(ctx, text, dest, off)
 		}
 		if err == nil {
 			return text, buf, nil
@@ -255,6 +249,22 @@ func (h *viewHandle) readOrWait(ctx context.Context, dest []byte, off int64) ([]
 			return nil, nil, err
 		}
 	}
+}
+
+// complete adds to a short read what belongs before the end of file.
+func (h *viewHandle) complete(ctx context.Context, text, dest []byte, off int64) ([]byte, error) {
+	isEarly, err := h.endsEarly(ctx, off, len(text))
+	switch {
+	case err != nil:
+		return nil, err
+	case isEarly:
+		h.r.StopAtKnownEnd(false)
+		defer h.stopAgain()
+		return h.readNew(ctx, text, dest, off)
+	case h.mayLackRecords():
+		return h.readNew(ctx, text, dest, off)
+	}
+	return text, nil
 }
 
 func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf *view.Bytes, err error) {

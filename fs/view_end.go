@@ -10,6 +10,7 @@ import (
 	"klogfs/fs/internal/caller"
 	"klogfs/fs/internal/kernel"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
 )
 
 // A busy log has new records at each read, so a slow program would never find its end. Therefore an open view stops at the records
@@ -104,17 +105,37 @@ func (h *viewHandle) readsOn(r *kernel.Request, off int64) bool {
 // endsEarly reports whether the end must move on after a short read. During an append, a size can have records that the log doesn't
 // count yet. A program that jumps has its position from elsewhere. And the cleaner may have removed the newest record of a key in
 // favor of one after the end.
-func (h *viewHandle) endsEarly(r *kernel.Request, off int64, size int) bool {
-	isMissed := size == 0 && h.isJump(r, off)
+func (h *viewHandle) endsEarly(request context.Context, off int64, size int) (bool, error) {
+	isMissed := size == 0 && h.isJump(kernel.Of(request), off)
 	e := &h.end
 	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.isPassed {
-		return false
+	isPassed, told, before := e.isPassed, e.told, e.cleanings
+	e.mu.Unlock()
+	if isPassed {
+		return false, nil
 	}
-	before := e.cleanings
+	isEarly := isMissed || off+int64(size) < told
+	if !isEarly && h.cleanings() != before {
+		err := kernel.UntilTerminated(request, func(ctx context.Context) error {
+			hasKept, err := h.hasKept(ctx)
+			isEarly = !hasKept
+			return err
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	e.cleanings = h.cleanings()
-	return isMissed || off+int64(size) < e.told || e.cleanings != before
+	return isEarly, nil
+}
+
+func (h *viewHandle) hasKept(ctx context.Context) (bool, error) {
+	if text := textOf(h.r); text != nil {
+		return text.HasKept(ctx)
+	}
+	return h.n.p.HasKept(ctx, h.r.(source.TextReader).End())
 }
 
 func (h *viewHandle) cleanings() int64 {

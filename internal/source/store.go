@@ -106,6 +106,9 @@ type Partition interface {
 	Status(ctx context.Context) partition.Status
 	// Cleanings rises whenever the store finds that the cleaner may have removed records.
 	Cleanings() int64
+	// HasKept reports whether it is certain, although Cleanings has risen, that the cleaner has removed no record below an offset in
+	// favor of one from there on.
+	HasKept(ctx context.Context, end int64) (bool, error)
 	// Bounds returns the log start offset and the end of the log, after a Refresh.
 	Bounds(ctx context.Context) (start, end int64, err error)
 	// DeleteRecords deletes the records below an offset, and returns the new log start offset.
@@ -188,6 +191,7 @@ type TextReader interface {
 	HasTail(ctx context.Context, bytes int64) (bool, error)
 	SetUpperHalf(textfile.UpperHalf)
 	StopAtKnownEnd(stops bool)
+	End() int64
 	// Again opens the same file again, with the same size.
 	Again() TextReader
 	Close()

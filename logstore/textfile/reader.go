@@ -68,6 +68,9 @@ func (r *Reader) StopAtKnownEnd(stops bool) {
 	r.end.Store(end)
 }
 
+// End returns the offset at which reads end.
+func (r *Reader) End() int64 { return r.end.Load() }
+
 // Again opens the same file again. Positions have the same meaning for both readers.
 func (r *Reader) Again() *Reader {
 	again := OpenText(r.view)

@@ -92,6 +92,15 @@ func (p localPartition) Identity() string {
 	return fmt.Sprint(dir.Inode)
 }
 
+// HasKept implements source.Partition. The cleaner doesn't look at the active segment.
+func (p localPartition) HasKept(_ context.Context, end int64) (bool, error) {
+	if err := p.Refresh(); err != nil {
+		return false, err
+	}
+	segments := p.Segments()
+	return len(segments) > 0 && segments[len(segments)-1].Base <= end, nil
+}
+
 func (p localPartition) NewBatchWriter() source.Writer { return p.Partition.NewBatchWriter() }
 
 func (p localPartition) Locate(_ context.Context, offset int64) (source.Record, error) {

@@ -217,7 +217,9 @@ func (l dirLog) Read(_ context.Context, only view.Selection, size int) (source.P
 	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
 		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.IsStable, only.ExcludesBatch, &hasGap)
 	}
-	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches, HasGap: func() bool { return hasGap }}, err
+	part := source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}
+	part.HasGap = func() bool { return hasGap }
+	return part, err
 }
 
 // OpenTransactions implements source.Reader.

@@ -113,9 +113,6 @@ func (p *Partition) ID() uint32 { return p.id }
 // Deleted reports whether the partition is known to be deleted.
 func (p *Partition) Deleted() bool { return p.topic.Deleted() }
 
-// Cleanings counts the fetches with a gap. A broker doesn't tell when the records were removed.
-func (p *Partition) Cleanings() int64 { return p.gaps.Load() }
-
 // Offline returns the reason if the partition had no leader when the cluster was last asked.
 func (p *Partition) Offline() error {
 	_, err := p.replica()

@@ -52,10 +52,50 @@ def check_jump(view: str) -> None:
     os.close(fd)
 
 
+def create_table(topic: str) -> None:
+    create(topic)
+    Path(f"{IN}/topics/{topic}/config").write_text("cleanup.policy=compact\nsegment.bytes=1048576\nmin.cleanable.dirty.ratio=0\n")
+
+
+def compact(topic: str, first_left: int) -> None:
+    if KIND == "cluster":
+        first = ["klogfs", "cat", "-n", "1", "--printf", "%o", os.environ["SOURCE"], topic]
+        until(lambda: int(subprocess.check_output(first)) == first_left)
+    else:
+        Path(f"{IN}/control").write_text(f"compact {topic}\n")
+
+
+def check_rewritten(topic: str, view: str) -> None:
+    """A gap that was there before the open doesn't move the end, so a pipe back into the topic doesn't get its own output."""
+    create_table(topic)
+    keys = 8_000
+    lines = b"".join(b"%d\t%0999d\n" % (key, key) for key in [0, *range(keys)])
+    write(topic, lines, "write.tsv")
+    compact(topic, 1)
+    with open(f"{IN}/topics/{topic}/config", "a") as config:
+        config.write("min.compaction.lag.ms=3600000\n")
+    subprocess.run(f"cat {view}/records.tsv | sed s/$/+v2/ >> mnt/{topic}-0/write.tsv", shell=True, check=True, timeout=60)
+    text = Path(f"{view}/values").read_bytes()
+    assert (text.count(b"+v2\n"), text.count(b"+v2+v2")) == (keys, 0), (view, text.count(b"+v2\n"))
+
+
+def check_cleaned_before_end() -> None:
+    """The cleaner works while the views are open, but has no use for the record after their end."""
+    create_table("early")
+    keys = 3_000
+    write("early", b"".join(b"%d\t%0999d\n" % (key, key) for key in [0, *range(keys)]), "write.tsv")
+    until(lambda: status("mnt/early-0")["logEndOffset"] == keys + 1)
+    files = [os.open(f"mnt/{view}/values", os.O_RDONLY) for view in ("early-0", "topics/early")]
+    write("early", b"0\tafter the open\n", "write.tsv")
+    compact("early", 1)
+    for fd in files:
+        assert read_all(fd).endswith(b"%d\n" % (keys - 1))
+        os.close(fd)
+
+
 def check_cleaned() -> None:
     """The cleaner replaces a record before the end by one after it. No key may be missing."""
-    create("table")
-    Path(f"{IN}/topics/table/config").write_text("cleanup.policy=compact\nsegment.bytes=1048576\nmin.cleanable.dirty.ratio=0\n")
+    create_table("table")
     keys = 40_000
     lines = b"".join(b"%d\t%0999d\n" % (key, key) for key in range(keys))
     write("table", lines, "write.tsv")
@@ -63,11 +103,7 @@ def check_cleaned() -> None:
     readers = [start("cat", f"mnt/{view}/records.tsv", stdout=subprocess.PIPE) for view in ("table-0", "topics/table")]
     until(lambda: all(select.select([reader.stdout], [], [], 0)[0] for reader in readers))  # they wait for their pipes
     write("table", lines + b"filler\t%0999d\n" % 0 * 2000, "write.tsv")
-    if KIND == "cluster":
-        first = ["klogfs", "cat", "-n", "1", "--printf", "%o", os.environ["SOURCE"], "table"]
-        until(lambda: int(subprocess.check_output(first)) == keys)
-    else:
-        Path(f"{IN}/control").write_text("compact table\n")
+    compact("table", keys)
     for reader in readers:
         found = {line.split(b"\t")[0] for line in reader.communicate()[0].splitlines()}
         assert len(found - {b"filler"}) == keys, (reader.args, len(found))
@@ -97,6 +133,7 @@ check_told("mnt/small-0/values")
 check_told("mnt/topics/small/values")
 check_jump("mnt/small-0/values")
 check_jump("mnt/topics/small/values")
+check_cleaned_before_end()
 check_cleaned()
 check_busy()
 
@@ -105,3 +142,5 @@ if KIND != "disk":
     write("doubled", b"x\n" * 300_000)
     subprocess.run("cat mnt/doubled-0/values >> mnt/doubled-0/write", shell=True, check=True, timeout=60)
     assert os.path.getsize("mnt/doubled-0/values") == 1_200_000
+    check_rewritten("one", "mnt/one-0")
+    check_rewritten("whole", "mnt/topics/whole")
