@@ -237,9 +237,10 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 // readOrWait returns the text for a read. Only a follower waits for the end of an outage.
 func (h *viewHandle) readOrWait(ctx context.Context, dest []byte, off int64) ([]byte, *view.Bytes, error) {
 	for {
+		check := h.keptCheck()
 		text, buf, err := h.read(ctx, off, len(dest))
 		if err == nil && len(text) < len(dest) {
-			text, err = h.complete(ctx, text, dest, off)
+			text, err = h.complete(ctx, text, dest, off, check)
 		}
 		if err == nil {
 			return text, buf, nil
@@ -252,8 +253,8 @@ func (h *viewHandle) readOrWait(ctx context.Context, dest []byte, off int64) ([]
 }
 
 // complete adds to a short read what belongs before the end of file.
-func (h *viewHandle) complete(ctx context.Context, text, dest []byte, off int64) ([]byte, error) {
-	isEarly, err := h.endsEarly(ctx, off, len(text))
+func (h *viewHandle) complete(ctx context.Context, text, dest []byte, off int64, check keptCheck) ([]byte, error) {
+	isEarly, err := h.endsEarly(ctx, off, len(text), check)
 	switch {
 	case err != nil:
 		return nil, err

@@ -102,6 +102,7 @@ type exactReader struct{ source.TextReader }
 func (exactReader) IsEstimate() bool                { return false }
 func (exactReader) SetUpperHalf(textfile.UpperHalf) {}
 func (exactReader) StopAtKnownEnd(bool)             {}
+func (exactReader) End() int64                      { return 0 }
 func (exactReader) Text() textfile.Text             { return unshiftedText{} }
 
 type unshiftedText struct{ textfile.Text }

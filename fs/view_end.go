@@ -105,7 +105,7 @@ func (h *viewHandle) readsOn(r *kernel.Request, off int64) bool {
 // endsEarly reports whether the end must move on after a short read. During an append, a size can have records that the log doesn't
 // count yet. A program that jumps has its position from elsewhere. And the cleaner may have removed the newest record of a key in
 // favor of one after the end.
-func (h *viewHandle) endsEarly(request context.Context, off int64, size int) (bool, error) {
+func (h *viewHandle) endsEarly(request context.Context, off int64, size int, check keptCheck) (bool, error) {
 	isMissed := size == 0 && h.isJump(kernel.Of(request), off)
 	e := &h.end
 	e.mu.Lock()
@@ -117,7 +117,7 @@ func (h *viewHandle) endsEarly(request context.Context, off int64, size int) (bo
 	isEarly := isMissed || off+int64(size) < told
 	if !isEarly && h.cleanings() != before {
 		err := kernel.UntilTerminated(request, func(ctx context.Context) error {
-			hasKept, err := h.hasKept(ctx)
+			hasKept, err := check(ctx)
 			isEarly = !hasKept
 			return err
 		})
@@ -131,11 +131,16 @@ func (h *viewHandle) endsEarly(request context.Context, off int64, size int) (bo
 	return isEarly, nil
 }
 
-func (h *viewHandle) hasKept(ctx context.Context) (bool, error) {
+// keptCheck is HasKept for the end that a view had at one moment.
+type keptCheck func(context.Context) (bool, error)
+
+// keptCheck must be called before a read, because other programs can move the end.
+func (h *viewHandle) keptCheck() keptCheck {
 	if text := textOf(h.r); text != nil {
-		return text.HasKept(ctx)
+		return text.KeptCheck()
 	}
-	return h.n.p.HasKept(ctx, h.r.(source.TextReader).End())
+	end := h.r.(source.TextReader).End()
+	return func(ctx context.Context) (bool, error) { return h.n.p.HasKept(ctx, end) }
 }
 
 func (h *viewHandle) cleanings() int64 {

@@ -65,18 +65,20 @@ func (t *Text) Cleanings() (sum int64) {
 	return sum
 }
 
-// HasKept reports whether all partitions have kept their records up to the latest snapshot. The text must be open.
-func (t *Text) HasKept(ctx context.Context) (bool, error) {
-	if t.state != nil { // its read fails if a record is gone
+// KeptCheck returns a function that asks HasKept of all partitions, for the ends that the text has now. The text must be open.
+func (t *Text) KeptCheck() func(context.Context) (bool, error) {
+	latest := t.latest.Load()
+	return func(ctx context.Context) (bool, error) {
+		if t.state != nil { // its read fails if a record is gone
+			return true, nil
+		}
+		for i, p := range latest.parts {
+			if hasKept, err := p.HasKept(ctx, latest.ends[i]); !hasKept || err != nil {
+				return false, err
+			}
+		}
 		return true, nil
 	}
-	latest := t.latest.Load()
-	for i, p := range latest.parts {
-		if hasKept, err := p.HasKept(ctx, latest.ends[i]); !hasKept || err != nil {
-			return false, err
-		}
-	}
-	return true, nil
 }
 
 // ends returns those of the latest snapshot.

@@ -151,6 +151,9 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 			return
 		}
 		l.raiseEnd(c.next)
+		if offset <= l.start {
+			l.noteFirst(c)
+		}
 		if c.next == l.end && l.isUndated {
 			l.noteNewest(last.MaxTimestamp)
 		}

@@ -89,6 +89,7 @@ type logState struct {
 	perOffset, perBatch, perSecond float64
 	disk                           diskSize
 	largest                        largestBelow
+	first                          firstBatch
 }
 
 func newPartition(t *Topic, number int32, id uint32) *Partition {
@@ -248,6 +249,7 @@ func (p *Partition) followLeader(ctx context.Context, r cluster.Replica) error {
 	}
 	p.log.epoch = r.LeaderEpoch
 	p.log.hasListedEnd = false
+	p.log.first = firstBatch{} // each replica has its own cleaner
 	if end != math.MaxInt64 {
 		p.truncate(end)
 	}

@@ -86,6 +86,7 @@ def check_cleaned_before_end() -> None:
     write("early", b"".join(b"%d\t%0999d\n" % (key, key) for key in [0, *range(keys)]), "write.tsv")
     until(lambda: status("mnt/early-0")["logEndOffset"] == keys + 1)
     files = [os.open(f"mnt/{view}/values", os.O_RDONLY) for view in ("early-0", "topics/early")]
+    assert [os.read(fd, 1) for fd in files] == [b"0", b"0"]
     write("early", b"0\tafter the open\n", "write.tsv")
     compact("early", 1)
     for fd in files:
