@@ -7,6 +7,7 @@
 //	              mod_time.go: when it has changed
 //	by_name.go    what replaces topic IDs and leader epochs in a cluster without them
 //	fetch.go      parts of a log (extent.go), which cache.go keeps on disk; gap.go: answers without records
+//	cleaner.go    whether the cleaner may have replaced records before a view's end
 //	records.go    single records by offset; time.go: by time; offsets.go: the offsets that have one
 //	watch.go      the ends of many logs; fetcher.go: their record batches; traffic.go: which of them are read most;
 //	              search_window.go: how many are fetched at once
