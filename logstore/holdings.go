@@ -75,8 +75,10 @@ func (s *Store) Holdings(ctx context.Context, topics ...string) ([]Holding, erro
 }
 
 // lookAtHoldings updates the holdings with some indexes, and returns those that need another look. The directories and their
-// descriptions aren't read at the same moment, so partitions are missing only if two looks agree on that.
+// descriptions aren't read at the same moment, so partitions are missing only if two looks agree on that. Two looks
+// at a store that changes meanwhile could agree by chance.
 func (s *Store) lookAtHoldings(topics []string, all []Holding, indexes []int) (doubtful []int, isBusy bool) {
+	before := s.lastChanges()
 	s.refresh()
 	if s.Writable() { // it has all its directories
 		for _, i := range indexes {
@@ -93,7 +95,7 @@ func (s *Store) lookAtHoldings(topics []string, all []Holding, indexes []int) (d
 		switch {
 		case len(h.Missing) == 0:
 			delete(d.confirmed, h.Topic)
-		case s.isChanging(h):
+		case s.isChanging(h), !slices.EqualFunc(before, s.lastChanges(), time.Time.Equal):
 			isBusy = true
 			doubtful = append(doubtful, i)
 		case h.lacksSameAs(all[i]), h.lacksSameAs(d.confirmed[h.Topic]):
@@ -104,6 +106,17 @@ func (s *Store) lookAtHoldings(topics []string, all []Holding, indexes []int) (d
 		all[i] = h
 	}
 	return doubtful, isBusy
+}
+
+// lastChanges returns when another process has last changed each directory of a store or a mirror.
+func (s *Store) lastChanges() (times []time.Time) {
+	for _, d := range s.dirs {
+		if !d.Own && d.Marked() {
+			changed, _ := d.LastChange() // refresh reports the error
+			times = append(times, changed)
+		}
+	}
+	return times
 }
 
 func (h Holding) lacksSameAs(other Holding) bool {
