@@ -19,6 +19,7 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 )
@@ -217,6 +218,45 @@ func TestHoldingsOfChangingStore(t *testing.T) {
 	}
 	done()
 	reading.Wait()
+}
+
+// fleetingDisk shows a topic in the next listings of a directory, and deletes it after each.
+type fleetingDisk struct {
+	disk.OS
+	writer   *logstore.Store
+	dir      string
+	listings int
+}
+
+func (d *fleetingDisk) ListDirs(name string) ([]disk.Info, error) {
+	if name != d.dir || d.listings == 0 {
+		return d.OS.ListDirs(name)
+	}
+	d.listings--
+	created := d.writer.CreateTopic("t", 4, nil)
+	entries, err := d.OS.ListDirs(name)
+	deleted := d.writer.DeleteTopic("t")
+	touched := os.Chtimes(name, time.Time{}, time.Now()) // some kernels give quick changes the same time
+	return entries, errors.Join(created, err, deleted, touched)
+}
+
+// Several looks agree that the partitions of the second directory are missing, but each has seen another topic.
+func TestHoldingsOfFleetingTopics(t *testing.T) {
+	dirs := []string{t.TempDir(), t.TempDir()}
+	writer, err := logstore.Open(dirs, teststore.WithoutTimers(logstore.Options{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer teststore.Close(t, writer)
+	fleeting := &fleetingDisk{writer: writer, dir: dirs[0], listings: 10}
+	reader, err := logstore.Open(dirs, logstore.Options{ReadOnly: true, ByHand: true, Disk: fleeting})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer teststore.Close(t, reader)
+	if all, err := reader.Holdings(t.Context(), "t"); err != nil || all[0].Missing != nil || fleeting.listings > 0 {
+		t.Errorf("got %v and %v, with %d listings left", all, err, fleeting.listings)
+	}
 }
 
 // The marker file of raw/ counts no partition that raw/ doesn't show yet, or its reader would find that missing.
