@@ -170,6 +170,7 @@ func TestHoldingsFollowMetadata(t *testing.T) {
 	checkHolding(t, s, "[] []")
 	n.append(0, &coordinator.PartitionRecord{PartitionID: 1, TopicID: heldTopicID, Replicas: []int32{1}})
 	checkHolding(t, s, "waits")
+	fixture.AwaitTick()
 	n.writeLog("t-1", nil)
 	checkHolding(t, s, "[] []")
 }
@@ -233,11 +234,18 @@ func (d *fleetingDisk) ListDirs(name string) ([]disk.Info, error) {
 		return d.OS.ListDirs(name)
 	}
 	d.listings--
-	created := d.writer.CreateTopic("t", 4, nil)
+	created := asOtherProcess(func() error { return d.writer.CreateTopic("t", 4, nil) })
 	entries, err := d.OS.ListDirs(name)
-	deleted := d.writer.DeleteTopic("t")
-	touched := os.Chtimes(name, time.Time{}, time.Now()) // some kernels give quick changes the same time
-	return entries, errors.Join(created, err, deleted, touched)
+	fixture.AwaitTick()
+	deleted := asOtherProcess(func() error { return d.writer.DeleteTopic("t") })
+	return entries, errors.Join(created, err, deleted)
+}
+
+// asOtherProcess makes a change in another goroutine, because the check of the locks' order doesn't tell two stores apart.
+func asOtherProcess(change func() error) error {
+	done := make(chan error)
+	go func() { done <- change() }()
+	return <-done
 }
 
 // Several looks agree that the partitions of the second directory are missing, but each has seen another topic.

@@ -88,6 +88,7 @@ func TestCaseIgnored(t *testing.T) {
 			t.Errorf("orders has %q", got)
 		}
 	}
+	fixture.AwaitTick()
 	if err := s.DeleteTopic("orders"); err != nil {
 		t.Fatal(err)
 	}
@@ -226,6 +227,7 @@ func TestCaseMayBeMergedInStore(t *testing.T) {
 		t.Errorf("the log of an empty store:\n%s", readerLog.String())
 	}
 	for _, name := range []string{"orders", "logs"} {
+		fixture.AwaitTick()
 		teststore.Produce(t, teststore.NewTopic(t, writer, name, nil), name)
 		teststore.Partition(t, reader, name+"-0")
 	}

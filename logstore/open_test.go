@@ -196,6 +196,7 @@ func TestIgnored(t *testing.T) {
 	}
 
 	// After a reassignment, the other replica is shown.
+	fixture.AwaitTick()
 	for _, name := range []string{filepath.Join(second.Dir, "p-0"), filepath.Join(first.Dir, "link-0"), filepath.Join(second.Dir, "lost+found")} {
 		if err := os.RemoveAll(name); err != nil {
 			t.Fatal(err)

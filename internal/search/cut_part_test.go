@@ -9,6 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -53,6 +54,7 @@ func TestCommitAfterCutPart(t *testing.T) {
 		part.Batches = func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
 			return func(yield func(*batch.Records, error) bool) {
 				batches(d)(yield)
+				fixture.AwaitTick()
 				b.Append(0, testbatch.Marker(t, end, 7, batch.ControlCommit))
 				if _, err := src.Watch(source.Topics{"*"}).Logs(ctx); err != nil { // makes the store notice
 					t.Error(err)

@@ -105,6 +105,7 @@ func TestTruncationDuringSearch(t *testing.T) {
 	d := brokerDir{t, writeDir(t, evenLog(t, 0, 3, 1, 0, "a"))}
 	src := openDirs(t, d.path, logstore.Options{})
 	run(t, &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only view.Selection, size int) (source.Part, error) {
+		fixture.AwaitTick()
 		d.write(1, "a")
 		_, _ = src.Watch(source.Topics{"*"}).Logs(ctx) // makes the store notice, as a failed read does
 		return log.Read(ctx, only, size)

@@ -146,6 +146,7 @@ func TestTruncatedBeforeARoll(t *testing.T) {
 			dir := testbatch.Broker(t, segments)
 			p := openStore(t, dir, options{}).log(t, "p-0")
 			shortened := p.TimesShortened()
+			fixture.AwaitTick()
 			log := append(testbatch.Log(t, 0, 5, "old "), testbatch.Log(t, 5, 11, "newer ")...)
 			fixture.WriteFile(t, filepath.Join(dir, "p-0", layout.SegmentFile(0, layout.SuffixLog)), log)
 			if len(segments) > 1 {
@@ -189,6 +190,7 @@ func TestSegmentsReplaced(t *testing.T) {
 			path := func(base int64) string { return filepath.Join(dir, "p-0", layout.SegmentFile(base, layout.SuffixLog)) }
 			other := filepath.Join(dir, "other file")
 			fixture.WriteFile(t, other, testbatch.Log(t, 5, 12, "newer "))
+			fixture.AwaitTick()
 			if err := errors.Join(layout.IgnoreMissing(os.Remove(path(9))), os.Rename(other, path(5))); err != nil {
 				t.Fatal(err)
 			}

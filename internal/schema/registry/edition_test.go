@@ -133,6 +133,7 @@ func TestOpenReaderGetsNewID(t *testing.T) {
 		defer follower.Close()
 		for id := 1 + 3*i; id <= 3+3*i; id++ {
 			field := "f" + strconv.Itoa(id)
+			fixture.AwaitTick()
 			writer.register(id, field)
 			writer.add("t", value(id, "v"))
 			b, err := follower.Read(t.Context(), 1000)

@@ -96,6 +96,7 @@ func testWatch(s *site) {
 	is[int64](s, 1)(before[0].OffsetForTime(s.ctx, at(2)))
 	s.fails(errorOf(before[0].OffsetForTime(s.ctx, at(4))), layout.ErrNoRecord)
 
+	fixture.AwaitTick()
 	s.produce(1, 4) // new records show at once
 	after, err := byName.Logs(s.ctx)
 	if s.must(err); len(after) != 2 || after[1].End != 1 || after[0] != before[0] {

@@ -234,6 +234,7 @@ func TestCleanerIsFaster(t *testing.T) {
 	if got := b.Values(s); got != testbatch.Lines(0, 10, "a") {
 		t.Fatalf("%q", got)
 	}
+	fixture.AwaitTick()
 	fixture.WriteFile(t, swap, testbatch.Log(t, 5, 10, "a"))
 	if err := os.Remove(b.Path(0)); err != nil {
 		t.Fatal(err)
